@@ -177,7 +177,7 @@ Result<Catalogue> read_catalogue(const std::string& database_url) {
                                     .table = {ObjectKind::kTable, text(indexes, row, 2), text(indexes, row, 3)},
                                     .columns = split(text(indexes, row, 5)),
                                     .unique = yes(indexes, row, 4),
-                                    .by = split(text(indexes, row, 6))});
+                                    .computed_from = split(text(indexes, row, 6))});
   }
   for (int row = 0; row < PQntuples(domains.get()); ++row) {
     catalogue.schema.add_domain({ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)},

@@ -26,7 +26,7 @@ class Doors {
     static const std::vector<std::string> kEveryRight = {"select",     "insert",  "update",   "delete",  "truncate",
                                                          "references", "trigger", "maintain", "execute", "usage",
                                                          "create",     "connect", "temporary"};
-    for (const std::string& role : action.by) {
+    for (const std::string& role : action.roles) {
       for (const std::string& right : action.columns.empty() ? kEveryRight : action.columns)
         add(right + ' ' + role, action.on);
     }

@@ -312,8 +312,8 @@ class Tracks {
     if (action.object.kind == ObjectKind::kIndex) {
       need(kItself, action.on);
       std::vector<std::string> columns = action.columns;
-      if (!action.by.empty()) std::erase(columns, "");  // what its expressions name is known
-      columns.insert(columns.end(), action.by.begin(), action.by.end());
+      if (!action.computed_from.empty()) std::erase(columns, "");  // what its expressions name is known
+      columns.insert(columns.end(), action.computed_from.begin(), action.computed_from.end());
       need_columns(action.on, columns);
       need_parts(action.on, action);
       if (const KnownIndex* old = before_.index(action.object)) {  // its name is free when its table or column is gone

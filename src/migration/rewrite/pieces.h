@@ -69,26 +69,46 @@ class Rewriter {
   };
   using Treated = Result<std::optional<Pieces>>;  // nullopt: it stays as it is
 
+  // A trigger that keeps a column equal to another one, and its function.
+  struct Keeper {
+    std::string trigger, function, body;
+  };
+
+  // A piece that stands beside the principal one; the same outside a transaction, or as the principal one.
+  static Piece piece(Stage stage, std::size_t step, std::string text, std::string down = {});
+  static Piece pre(std::size_t step, std::string text, std::string down = {});
+  static Piece post(std::size_t step, std::string text, std::string down = {});
+  static Piece outside(Piece made);
+  static Piece principal(Piece made);
+  static bool is_pre(const JudgedAction& judged) { return judged.judgement.verdict == Verdict::kPreDeploy; }
+  static std::string apart_key(const ObjectName& object, const std::string& column);  // in apart_
+
   Treated treat(const Action& action, const JudgedAction& judged);
+  Result<Piece> as_it_is(const Judgement& judgement, const std::string& text);
+  // column_pieces.cpp
   Treated add_column(const Action& action);
   Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
   Treated drop_column(const Action& action);
   Treated drop_default(const Action& action);
   Treated set_not_null(const Action& action);
+  Treated drop_made_apart(const Action& action, const JudgedAction& judged);
+  // constraint_pieces.cpp
   Treated add_constraint(const Action& action, const JudgedAction& judged);
   Treated add_unique(const Action& action, const JudgedAction& judged);
   Treated create_index(const Action& action, const JudgedAction& judged);
   Treated drop_index(const Action& action, const JudgedAction& judged);
+  // bridge_pieces.cpp
   Treated rename(const Action& action, const JudgedAction& judged);
   Treated change_type(const Action& action, const JudgedAction& judged);
   Treated change_type_without_rewrite(const Action& action, const JudgedAction& judged, TypeWork work);
   [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
-  Treated drop_made_apart(const Action& action, const JudgedAction& judged);
-  Treated treat_in_sqlite(const Action& action, const JudgedAction& judged);  // sqlite_pieces.cpp, with the three below
+  static void append_kept_column(Pieces& pieces, const std::string& table, const std::string& definition,
+                                 const std::string& column, const Keeper& keeper);
+  // sqlite_pieces.cpp
+  Treated treat_in_sqlite(const Action& action, const JudgedAction& judged);
   Treated add_column_in_sqlite(const Action& action);
   Treated drop_column_in_sqlite(const Action& action);
   Treated rename_in_sqlite(const Action& action);
-  Result<Piece> as_it_is(const Judgement& judgement, const std::string& text);
 
   [[nodiscard]] std::unexpected<Error> refuse(std::string reason, const std::string& why,
                                               std::map<std::string, std::string> metadata = {}) const;

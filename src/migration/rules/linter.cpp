@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "base/shown.h"
+#include "migration/rules/ignore.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/words.h"
 #include "migration/schema/search_path.h"
@@ -23,55 +24,6 @@
 
 namespace syzygy {
 namespace {
-
-std::string_view trim(std::string_view text) {
-  const auto space = [](char c) { return c == ' ' || c == '\t' || c == '\r'; };
-  while (!text.empty() && space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-// -- syzygy:ignore RULE, RULE because REASON: for the statement that follows, or holds it; ignore-file: for the file.
-struct Ignore {
-  std::vector<const Rule*> rules;
-  std::vector<bool> used;  // by rule
-  std::vector<std::string> unknown;
-  std::string because;  // empty: there is none, and the ignore counts for nothing
-  bool file = false;
-  Place place;
-  std::size_t length = 0;
-};
-
-std::optional<Ignore> read_ignore(const Comment& comment) {
-  if (!comment.text.starts_with("--")) return std::nullopt;
-  std::string_view text = trim(std::string_view(comment.text).substr(2));
-  if (!text.starts_with("syzygy:ignore")) return std::nullopt;
-  text.remove_prefix(std::string_view("syzygy:ignore").size());
-  Ignore ignore;
-  ignore.place = comment.place;
-  ignore.length = comment.text.size();
-  if (text.starts_with("-file")) {
-    ignore.file = true;
-    text.remove_prefix(std::string_view("-file").size());
-  }
-  const auto because = std::min(text.find(" because"), text.size());
-  if (because < text.size()) ignore.because = trim(text.substr(because + std::string_view(" because").size()));
-  std::string_view names = text.substr(0, because);
-  while (!(names = trim(names)).empty()) {
-    const auto end = std::min(names.find_first_of(" \t,"), names.size());
-    if (const std::string_view name = names.substr(0, end); !name.empty()) {
-      const Rule* rule = find_rule(name);
-      if (rule != nullptr) {
-        ignore.rules.push_back(rule);
-      } else {
-        ignore.unknown.emplace_back(name);
-      }
-    }
-    names.remove_prefix(std::min(end + 1, names.size()));
-  }
-  ignore.used.resize(ignore.rules.size());
-  return ignore;
-}
 
 bool inside_character(std::string_view text, std::size_t at) {
   return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0) == 0x80;
@@ -403,7 +355,7 @@ class File {
     if (action.kind == ActionKind::kAddColumn) return schema_.column(action.object, action.part) != nullptr;
     const KnownIndex* index = action.kind == ActionKind::kCreate ? schema_.index(action.object) : nullptr;
     const KnownTable* table = index != nullptr ? schema_.table(index->table) : nullptr;
-    if (table == nullptr || !index->by.empty()) return false;
+    if (table == nullptr || !index->computed_from.empty()) return false;
     // The schema remembers an index that went with its column: only columns as old as the table prove it.
     return std::ranges::all_of(index->columns, [&](const std::string& name) {
       const KnownColumn* column = table->column(name);
@@ -613,70 +565,6 @@ void replay(const Migration& migration, const LintOptions& options, Knowledge& k
 }
 
 }  // namespace
-
-LockMode lock_of(const Action& action, int server) {
-  const ObjectKind kind = action.object.kind;
-  const bool table = kind == ObjectKind::kTable || kind == ObjectKind::kMaterializedView;
-  switch (action.kind) {
-    case ActionKind::kCreate:
-    case ActionKind::kReplace:
-      if (kind == ObjectKind::kIndex) return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
-      if (kind == ObjectKind::kTrigger) return LockMode::kShareRowExclusive;
-      if (kind == ObjectKind::kPolicy || kind == ObjectKind::kRule) return LockMode::kAccessExclusive;
-      return LockMode::kNone;
-    case ActionKind::kDrop:
-      if (action.concurrently) return LockMode::kShareUpdateExclusive;
-      return table || kind == ObjectKind::kIndex || kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy ||
-                     kind == ObjectKind::kRule
-                 ? LockMode::kAccessExclusive
-                 : LockMode::kNone;
-    case ActionKind::kRename:
-      return table ? LockMode::kAccessExclusive : LockMode::kNone;
-    case ActionKind::kAddConstraint:
-      if (!table) return LockMode::kNone;
-      return action.constraint == ConstraintKind::kForeignKey ? LockMode::kShareRowExclusive
-                                                              : LockMode::kAccessExclusive;
-    case ActionKind::kValidateConstraint:
-      return table ? LockMode::kShareUpdateExclusive : LockMode::kNone;
-    case ActionKind::kSetSchema:
-    case ActionKind::kAddColumn:
-    case ActionKind::kDropColumn:
-    case ActionKind::kAlterColumnType:
-    case ActionKind::kSetNotNull:
-    case ActionKind::kDropNotNull:
-    case ActionKind::kSetDefault:
-    case ActionKind::kDropDefault:
-    case ActionKind::kDropConstraint:
-      return table ? LockMode::kAccessExclusive : LockMode::kNone;
-    case ActionKind::kAttachPartition:
-      return server >= 12 ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
-    case ActionKind::kDetachPartition:
-      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
-    case ActionKind::kTruncate:
-      return LockMode::kAccessExclusive;
-    case ActionKind::kOpaque:  // triggers that are turned off or on
-      return table ? LockMode::kShareRowExclusive : LockMode::kNone;
-    case ActionKind::kGrant:
-    case ActionKind::kRestrict:
-      return action.object.name.empty() ? LockMode::kNone : LockMode::kAccessExclusive;
-    case ActionKind::kReindex:
-      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
-    case ActionKind::kMaintenance:
-      return action.note.empty() || action.concurrently ? LockMode::kNone : LockMode::kAccessExclusive;
-    case ActionKind::kAlterOther:
-      return table && (action.note == "SET TABLESPACE" || action.note == "SET LOGGED" ||
-                       action.note == "SET UNLOGGED" || action.note == "SET ACCESS METHOD" ||
-                       action.note == "REPLICA IDENTITY" || action.note == "OWNER" || action.note == "SET STORAGE" ||
-                       action.note == "SET COMPRESSION" || action.note == "ALTER CONSTRAINT")
-                 ? LockMode::kAccessExclusive
-                 : LockMode::kNone;
-    case ActionKind::kSession:
-      return action.note == "LOCK" && action.new_name == "ACCESS EXCLUSIVE" ? LockMode::kAccessExclusive
-                                                                            : LockMode::kNone;
-    default:
-      return LockMode::kNone;
-  }
-}
 
 std::optional<Finding> refused_file(const Error& error, const LintOptions& options) {
   const auto value_of = [&](const std::string& key) {

@@ -24,7 +24,7 @@ void check_key(const Action& key, const ObjectName& table, const std::vector<std
 void check_not_on_partitioned(const Action& action, const Subject& subject, Report& report) {
   if (action.kind == ActionKind::kCreate && action.new_name == "PARTITION BY") {
     for (const Action& part : action.parts) {
-      if (part.kind == ActionKind::kAddConstraint) check_key(part, action.object, action.by, report);
+      if (part.kind == ActionKind::kAddConstraint) check_key(part, action.object, action.computed_from, report);
     }
     return;
   }

@@ -20,7 +20,7 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
       std::string message = changes + (column != nullptr ? " from " + column->type : "") + " to " + action.type +
                             ", which writes the table anew while everything waits";
       if (!change.known) message += " (assumed: the old type is not known)";
-      if (change.unless_utc && !action.converts && action.by.empty())
+      if (change.unless_utc && !action.converts && action.casts.empty())
         message += " (unless the session's TimeZone is UTC)";
       return report.add(std::move(message));
     }

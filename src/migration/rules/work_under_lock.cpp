@@ -14,7 +14,7 @@ bool reads_much(const Action& action, const Subject& subject) {
   const auto much = [&](const ObjectName& name) {
     const bool of_the_server = name.schema == "information_schema" || name.name.starts_with("pg_");
     return is_relation(name.kind) && !of_the_server && (of_itself || !same_object(name, action.object)) &&
-           !subject.is_new(name) && !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.by);
+           !subject.is_new(name) && !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
   };
   return std::ranges::any_of(subject.meanings[subject.index].names, much);
 }
@@ -37,7 +37,7 @@ std::string work_of(const Action& action, const Subject& subject) {
     case ActionKind::kUpdate:
     case ActionKind::kDelete:
       if (subject.is_new(action.object)) return reads_much(action, subject) ? "reads tables" : "";
-      if (subject.schema.finds_one(action.object, action.by)) return "";
+      if (subject.schema.finds_one(action.object, action.found_by)) return "";
       return "changes rows of " + describe(action.object);
     case ActionKind::kValidateConstraint:
       if (subject.is_new(action.object)) return "";

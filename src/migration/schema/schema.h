@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,77 +18,11 @@
 #include <vector>
 
 #include "base/plan.h"
+#include "migration/schema/known_table.h"
 #include "migration/schema/names.h"
 #include "migration/sql/meaning.h"
 
 namespace syzygy {
-
-struct KnownColumn {
-  std::string name = {};
-  std::string type = {};  // as Action::type spells it
-  bool not_null = false;
-  bool has_default = false;
-  std::optional<std::string> collation = {};  // empty: the type's own; nullopt: not known
-  std::size_t since = 0;                      // the migration that added it; 0: the table came with it
-  std::size_t nullable_since = 0;             // the migration that dropped its NOT NULL
-  std::size_t default_since = 0;              // the migration that gave it a default, where it had none
-  bool perhaps = false;                       // added IF NOT EXISTS to a table of which not all is known
-};
-
-struct KnownConstraint {
-  std::string name = {};                        // where none was written, the one that the server chose
-  ConstraintKind kind = ConstraintKind::kNone;  // kNone: dropped, and never seen before
-  std::vector<std::string> columns = {};
-  std::string only_not_null = {};
-  ObjectName other = {};
-  bool valid = true;
-  bool null_passes = false;
-  bool cascade = false;    // a foreign key whose rows follow those that they refer to
-  std::string check = {};  // its condition, for implies()
-  std::size_t since = 0;   // the migration that added it
-};
-
-struct KnownIndex {
-  ObjectName name = {};
-  ObjectName table = {};
-  std::vector<std::string> columns = {};
-  bool unique = false;
-  bool null_passes = true;
-  std::vector<std::string> by = {};  // as Action::by
-  std::string check = {};            // its WHERE
-};
-
-struct KnownTable {
-  ObjectName name = {};
-  std::map<std::string, KnownColumn, std::less<>> columns = {};
-  std::map<std::string, KnownConstraint, std::less<>> constraints = {};
-  bool partitioned = false;
-  std::vector<std::string> placed_by = {};  // of a partitioned table: its columns that say which partition
-  std::optional<std::int64_t> bytes = {};   // with its indexes; only the catalogue knows it
-  bool whole = true;                        // false: others created it, and only what migrations did to it is known
-  bool row_security = false;
-
-  [[nodiscard]] const KnownColumn* column(std::string_view name) const;
-  void add(KnownColumn column);
-  void add(KnownConstraint constraint);
-
-  void remove_constraint(std::string_view name);
-  void remove_column(std::string_view name);
-  void note_dropped(KnownConstraint constraint, std::size_t migration);
-  void count_index(const KnownIndex& index, int by);
-
-  // Kept by the functions above and by Schema.
-  std::map<std::string, std::set<std::string>, std::less<>> on_column = {};  // -> the constraints that name it
-  struct Indexes {
-    int all = 0;
-    int unique = 0;    // on nothing but this column
-    int computed = 0;  // with an expression or a WHERE: built anew whenever the type of one of their columns changes
-  };
-  std::map<std::string, Indexes, std::less<>> indexed = {};  // by column, or "" for an expression
-  // By the migration `dropped_in`; unique indexes, too.
-  std::map<std::string, KnownConstraint, std::less<>> dropped = {};
-  std::size_t dropped_in = 0;
-};
 
 // Who uses something, as far as the migration at hand tells.
 enum class Use : std::uint8_t {
@@ -189,6 +122,8 @@ class Schema {
     std::vector<ObjectName> reads = {};
   };
 
+  // What tells things of one name apart, where the statement says it: what a routine takes, whose trigger it is.
+  static std::string detail_of(const Action& action);
   [[nodiscard]] const Known* find(const std::string& key) const;
   [[nodiscard]] Use use_of(const std::string& key) const;
   [[nodiscard]] const KnownTable* find_table(const ObjectName& name) const;

@@ -204,9 +204,9 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   const KnownColumn* column = schema.column(action.object, action.part);
   const TypeChange change = type_change(schema, column != nullptr ? column->type : "", action.type);
   if (action.converts || (change.rewrites && !(change.unless_utc && utc))) return TypeWork::kRewrite;
-  if (!action.by.empty()) {  // by way of text: each cast has to be free
+  if (!action.casts.empty()) {  // by way of text: each cast has to be free
     std::string_view from = column != nullptr ? std::string_view(column->type) : std::string_view();
-    for (const std::string& next : action.by) {
+    for (const std::string& next : action.casts) {
       if (type_change(schema, from, next).rewrites) return TypeWork::kRewrite;
       from = next;
     }

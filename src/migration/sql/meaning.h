@@ -123,9 +123,10 @@ struct Action {
                                                   // uniqueness: where one of them is
   std::string only_not_null;                      // the column c of CHECK (c IS NOT NULL), where that is all of it
   std::string check;                              // a CHECK's condition, or an index's WHERE, as implies() reads it
-  // Columns: those that a WHERE compares with constants, where one table's rows are looked for; by which PARTITION BY
-  // places rows; that an index's expressions and its WHERE name. Of a type change: the types that USING casts to.
-  std::vector<std::string> by;
+  std::vector<std::string> found_by;              // the columns that the WHERE over one table compares with constants
+  std::vector<std::string> computed_from;  // the columns that PARTITION BY names, or an index's expressions and WHERE
+  std::vector<std::string> casts;          // the types through which USING takes a column to its new one
+  std::vector<std::string> roles;          // who gets or loses rights; "": PUBLIC
   bool reads_rows = false;    // it is a query, or writes what one gives: that of other relations than `object`
   ObjectName other;           // what a foreign key references; the partition; LIKE's, parent's table
   std::string using_index;    // ADD CONSTRAINT ... USING INDEX this

@@ -62,7 +62,7 @@ void read_change(const JsonValue& node, Meaning& meaning) {
   }
   const bool alone = !node.contains("fromClause") && !node.contains("usingClause") && !node.contains("joinCondition");
   if (!alone) change.reads_rows = true;
-  if (kind != ActionKind::kInsert && alone) change.by = found_by(child(node, "whereClause"));
+  if (kind != ActionKind::kInsert && alone) change.found_by = found_by(child(node, "whereClause"));
   change.whole_table =
       (kind == ActionKind::kUpdate || kind == ActionKind::kDelete) && !node.contains("whereClause") && alone;
   if (kind == ActionKind::kUpdate) {

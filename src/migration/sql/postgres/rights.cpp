@@ -27,13 +27,13 @@ ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
                                                                       : ObjectName{};
 }
 
-// `by` is who gets or loses the rights ("": PUBLIC), `columns` which they are (none: all).
+// `columns` is which rights they are (none: all).
 void read_grant(const JsonValue& node, Meaning& meaning) {
   const bool grants = flag(node, "is_grant");
   const bool roles = node.contains("granted_roles");
   Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {}, grants ? "" : "revokes rights");
   for (const auto& who : list(node, roles ? "grantee_roles" : "grantees")) {
-    made.by.push_back(text(child(who, "RoleSpec"), "rolename"));
+    made.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
   }
   for (const auto& right : list(node, "privileges")) {
     std::string name = text(child(right, "AccessPriv"), "priv_name");

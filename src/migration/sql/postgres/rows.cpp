@@ -38,13 +38,14 @@ void take_subqueries(const JsonValue& values, Action& action) {
     take_rows(found, part);
     if (!part.reads_rows) return false;
     action.reads_rows = true;
-    keyed = keyed && !part.by.empty();
-    for (std::string& column : part.by) {
-      if (std::ranges::find(action.by, column) == action.by.end()) action.by.push_back(std::move(column));
+    keyed = keyed && !part.found_by.empty();
+    for (std::string& column : part.found_by) {
+      if (std::ranges::find(action.found_by, column) == action.found_by.end())
+        action.found_by.push_back(std::move(column));
     }
     return false;
   });
-  if (!keyed) action.by.clear();
+  if (!keyed) action.found_by.clear();
 }
 
 }  // namespace
@@ -94,7 +95,7 @@ void take_rows(const JsonValue& select, Action& action) {
   const auto& where = child(select, "whereClause");
   if (!relations || is_never(where) || is_nought(child(select, "limitCount"))) return;
   action.reads_rows = true;
-  if (from.size() == 1 && from.front().contains("RangeVar")) action.by = found_by(where);
+  if (from.size() == 1 && from.front().contains("RangeVar")) action.found_by = found_by(where);
 }
 
 }  // namespace syzygy::postgres

@@ -69,7 +69,7 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
     const auto& with = child(child(definition, "ColumnDef"), "raw_default");
     auto casts = casts_of(with, action.part, action.type);
     action.converts = !with.empty() && !casts;
-    if (casts) action.by = std::move(*casts);
+    if (casts) action.casts = std::move(*casts);
     action.collation = collation_of(child(definition, "ColumnDef"));
     return action;
   }
@@ -168,7 +168,7 @@ void read_create_table(const JsonValue& node, Meaning& meaning) {
   if (node.contains("partspec")) {
     action.new_name = "PARTITION BY";
     for (const auto& key : list(child(node, "partspec"), "partParams")) {
-      add_columns(child(key, "PartitionElem"), action.by);
+      add_columns(child(key, "PartitionElem"), action.computed_from);
     }
   }
   meaning.actions.push_back(std::move(action));
@@ -204,13 +204,13 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   }
   for (const auto& element : list(node, "indexParams")) {
     action.columns.push_back(text(child(element, "IndexElem"), "name"));
-    if (action.columns.back().empty()) add_columns(child(element, "IndexElem"), action.by);
+    if (action.columns.back().empty()) add_columns(child(element, "IndexElem"), action.computed_from);
   }
   for (const auto& element : list(node, "indexIncludingParams")) {
     action.parts.push_back(named_columns({text(child(element, "IndexElem"), "name")}));
   }
   if (const auto& where = child(node, "whereClause"); !where.empty()) {
-    add_columns(where, action.by);
+    add_columns(where, action.computed_from);
     action.check = condition_text(where);
   }
   if (action.concurrently) refused_in_transaction(meaning, "CREATE INDEX CONCURRENTLY");

@@ -1,0 +1,70 @@
+// Which lock PostgreSQL takes for an action.
+#include "migration/rules/linter.h"
+
+namespace syzygy {
+
+LockMode lock_of(const Action& action, int server) {
+  const ObjectKind kind = action.object.kind;
+  const bool table = kind == ObjectKind::kTable || kind == ObjectKind::kMaterializedView;
+  switch (action.kind) {
+    case ActionKind::kCreate:
+    case ActionKind::kReplace:
+      if (kind == ObjectKind::kIndex) return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
+      if (kind == ObjectKind::kTrigger) return LockMode::kShareRowExclusive;
+      if (kind == ObjectKind::kPolicy || kind == ObjectKind::kRule) return LockMode::kAccessExclusive;
+      return LockMode::kNone;
+    case ActionKind::kDrop:
+      if (action.concurrently) return LockMode::kShareUpdateExclusive;
+      return table || kind == ObjectKind::kIndex || kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy ||
+                     kind == ObjectKind::kRule
+                 ? LockMode::kAccessExclusive
+                 : LockMode::kNone;
+    case ActionKind::kRename:
+      return table ? LockMode::kAccessExclusive : LockMode::kNone;
+    case ActionKind::kAddConstraint:
+      if (!table) return LockMode::kNone;
+      return action.constraint == ConstraintKind::kForeignKey ? LockMode::kShareRowExclusive
+                                                              : LockMode::kAccessExclusive;
+    case ActionKind::kValidateConstraint:
+      return table ? LockMode::kShareUpdateExclusive : LockMode::kNone;
+    case ActionKind::kSetSchema:
+    case ActionKind::kAddColumn:
+    case ActionKind::kDropColumn:
+    case ActionKind::kAlterColumnType:
+    case ActionKind::kSetNotNull:
+    case ActionKind::kDropNotNull:
+    case ActionKind::kSetDefault:
+    case ActionKind::kDropDefault:
+    case ActionKind::kDropConstraint:
+      return table ? LockMode::kAccessExclusive : LockMode::kNone;
+    case ActionKind::kAttachPartition:
+      return server >= 12 ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
+    case ActionKind::kDetachPartition:
+      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
+    case ActionKind::kTruncate:
+      return LockMode::kAccessExclusive;
+    case ActionKind::kOpaque:  // triggers that are turned off or on
+      return table ? LockMode::kShareRowExclusive : LockMode::kNone;
+    case ActionKind::kGrant:
+    case ActionKind::kRestrict:
+      return action.object.name.empty() ? LockMode::kNone : LockMode::kAccessExclusive;
+    case ActionKind::kReindex:
+      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
+    case ActionKind::kMaintenance:
+      return action.note.empty() || action.concurrently ? LockMode::kNone : LockMode::kAccessExclusive;
+    case ActionKind::kAlterOther:
+      return table && (action.note == "SET TABLESPACE" || action.note == "SET LOGGED" ||
+                       action.note == "SET UNLOGGED" || action.note == "SET ACCESS METHOD" ||
+                       action.note == "REPLICA IDENTITY" || action.note == "OWNER" || action.note == "SET STORAGE" ||
+                       action.note == "SET COMPRESSION" || action.note == "ALTER CONSTRAINT")
+                 ? LockMode::kAccessExclusive
+                 : LockMode::kNone;
+    case ActionKind::kSession:
+      return action.note == "LOCK" && action.new_name == "ACCESS EXCLUSIVE" ? LockMode::kAccessExclusive
+                                                                            : LockMode::kNone;
+    default:
+      return LockMode::kNone;
+  }
+}
+
+}  // namespace syzygy

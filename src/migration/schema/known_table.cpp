@@ -1,0 +1,72 @@
+#include "migration/schema/known_table.h"
+
+#include <utility>
+
+namespace syzygy {
+namespace {
+
+bool is_unique(ConstraintKind kind) {
+  return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey || kind == ConstraintKind::kExclude;
+}
+
+KnownIndex index_of(const KnownConstraint& constraint) {
+  return {.columns = constraint.columns, .unique = constraint.kind != ConstraintKind::kExclude};
+}
+
+}  // namespace
+
+const KnownColumn* KnownTable::column(std::string_view wanted) const { return look_up(columns, wanted); }
+
+void KnownTable::add(KnownColumn added) {
+  std::string key = added.name;
+  columns.insert_or_assign(std::move(key), std::move(added));
+}
+
+void KnownTable::add(KnownConstraint constraint) {
+  // As the server does where the name that it makes up is taken.
+  if (const std::string made = constraint.name; constraints.contains(made)) {
+    for (int i = 1; constraints.contains(constraint.name) && i < 100; ++i) constraint.name = made + std::to_string(i);
+  }
+  remove_constraint(constraint.name);
+  for (const std::string& column : constraint.columns) on_column[column].insert(constraint.name);
+  if (is_unique(constraint.kind)) count_index(index_of(constraint), 1);
+  std::string key = constraint.name;
+  constraints.emplace(std::move(key), std::move(constraint));
+}
+
+void KnownTable::count_index(const KnownIndex& index, int by) {
+  const bool computed = !index.computed_from.empty();
+  for (const std::string& column : index.columns) {
+    Indexes& its = indexed[column];
+    its.all += by;
+    if (computed) its.computed += by;
+    if (index.unique && !computed && index.columns.size() == 1) its.unique += by;
+  }
+  for (const std::string& column : index.computed_from) indexed[column].computed += by;
+}
+
+void KnownTable::remove_constraint(std::string_view its_name) {
+  const auto found = constraints.find(its_name);
+  if (found == constraints.end()) return;
+  for (const std::string& column : found->second.columns) on_column[column].erase(found->first);
+  if (is_unique(found->second.kind)) count_index(index_of(found->second), -1);
+  constraints.erase(found);
+}
+
+void KnownTable::remove_column(std::string_view its_name) {
+  if (const auto found = columns.find(its_name); found != columns.end()) columns.erase(found);
+  const auto on = on_column.find(its_name);
+  if (on == on_column.end()) return;
+  const std::set<std::string> theirs = std::move(on->second);
+  on_column.erase(on);
+  for (const std::string& constraint : theirs) remove_constraint(constraint);
+}
+
+void KnownTable::note_dropped(KnownConstraint constraint, std::size_t migration) {
+  if (dropped_in != migration) dropped.clear();
+  dropped_in = migration;
+  std::string key = constraint.name;
+  dropped.insert_or_assign(std::move(key), std::move(constraint));
+}
+
+}  // namespace syzygy
