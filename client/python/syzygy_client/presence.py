@@ -13,6 +13,7 @@ import logging
 import os
 import random
 import re
+import signal
 import socket
 import sys
 import tempfile
@@ -185,6 +186,7 @@ class Presence:
         self._complained = False
         self._forks = False  # this process has children that may live here
         self._told = ""
+        self._left = False
 
     def start(self) -> None:
         self._stop = threading.Event()
@@ -227,9 +229,13 @@ class Presence:
 
     def leave(self) -> None:
         """At the end of the process; what takes too long is left to the next one here."""
+        if self._left:
+            return
+        self._left = True
         idle = self.pause(END_SECONDS / 2)
         place = self._place
-        if not self._instance or (place is not None and not place.leave(END_SECONDS if self._forks else 0.0)):
+        others_end_silently = self._forks or _uwsgi_stops()
+        if not self._instance or (place is not None and not place.leave(END_SECONDS if others_end_silently else 0.0)):
             return
         told = idle and self._silent_since is None  # it may never have asked: another one told, and ended before it
         if told:
@@ -356,6 +362,29 @@ def begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
         _begin(rounds)
 
 
+def _leave_with_uvicorn(leave: Callable[[], None]) -> None:
+    """When it has shut down after SIGTERM it raises that signal again, and dies of it without ``atexit``."""
+    server: Any = getattr(sys.modules.get("uvicorn.server"), "Server", None)
+    shutdown = getattr(server, "shutdown", None)
+    if shutdown is None:
+        return
+
+    async def shutdown_and_leave(self: Any, *args: Any, **named: Any) -> None:
+        await shutdown(self, *args, **named)
+        if signal.SIGTERM in getattr(self, "_captured_signals", ()):
+            leave()
+
+    server.shutdown = shutdown_and_leave
+
+
+def _uwsgi_stops() -> bool:
+    """uWSGI ends all its workers from within the handler of a signal, which is blocked meanwhile; one that is merely replaced ends outside of it.
+    Those in a request then run no ``atexit``, and nor does the master: an idle one has to see them out."""
+    if not hasattr(sys.modules.get("uwsgi"), "worker_id"):
+        return False
+    return not {signal.SIGINT, signal.SIGTERM}.isdisjoint(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
+
+
 def _left_to_workers(start: Callable[[], None]) -> bool:
     """uWSGI forks without Python's hooks: its workers would inherit a thread that does not run, and locks that nobody opens. So each of them
     starts by itself, and the master is no instance."""
@@ -394,6 +423,7 @@ def _begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
         log.warning("nobody is told which release runs here: %s", error)
         return
     atexit.register(_presence.leave)
+    _leave_with_uvicorn(_presence.leave)
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(
             before=_presence.before_fork, after_in_parent=_presence.after_fork_in_parent, after_in_child=_presence.after_fork_in_child

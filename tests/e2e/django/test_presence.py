@@ -1,19 +1,22 @@
-"""Which release runs, told by the processes of an application: real gunicorn, uWSGI and celery, killed and stopped, and a real daemon.
+"""Which release runs, told by the processes of an application: real gunicorn, uvicorn, uWSGI and celery, killed and stopped, and a real daemon.
 
 Run by ctest (e2e_django_presence) through in_venv.py. $SYZYGYD names the daemon.
 """
 
+import glob
 import hashlib
 import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
 import urllib.request
+from contextlib import suppress
 from typing import Any, Dict, List
 
 from ..support.daemon import Daemon, get_json
@@ -34,7 +37,12 @@ from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
 from django.http import HttpResponse
 from django.urls import path
-urlpatterns = [path("", lambda request: HttpResponse(str(os.getpid())))]
+def stall(request):  # as the only worker of uWSGI that is in a request
+    import signal, time, uwsgi
+    while [os.fsdecode(worker["status"]) for worker in uwsgi.workers()].count("idle") < uwsgi.numproc - 1:
+        time.sleep(0.01)
+    os.kill(os.getpid(), signal.SIGSTOP)
+urlpatterns = [path("", lambda request: HttpResponse(str(os.getpid()))), path("stall", stall)]
 """
 WORKER = """
 import os
@@ -47,7 +55,7 @@ PATIENT = """
 from syzygy_client import presence
 presence.END_SECONDS = float(os.environ.get("END_SECONDS", "30"))
 """
-SERVERS = ("gunicorn>=23,<28", "pyuwsgi>=2.0.30,<2.1", "celery>=5.4,<6")
+SERVERS = ("gunicorn>=23,<28", "pyuwsgi>=2.0.30,<2.1", "celery>=5.4,<6", "uvicorn>=0.30,<1")
 
 
 def installed() -> str:
@@ -84,6 +92,7 @@ class PresenceTest(unittest.TestCase):
         files = {
             "settings.py": SETTINGS.replace("orders", self.target),
             "served.py": SERVED + PATIENT + "application = get_wsgi_application()\n",
+            "asgi.py": SERVED + PATIENT + "application = get_asgi_application()\n",
             "worker.py": WORKER + PATIENT,
             "manage.py": MANAGE,
         }
@@ -158,6 +167,28 @@ class PresenceTest(unittest.TestCase):
         except FileNotFoundError:  # closed meanwhile: to be asked again
             return False
 
+    def says(self, pattern: str, text: str) -> bool:
+        """One of these files of /proc holds it."""
+        for name in glob.glob(pattern):
+            with suppress(OSError), open(name) as file:
+                if text in file.read():
+                    return True
+        return False
+
+    def stop_in_a_request(self, master: Process) -> None:
+        """uWSGI ends a worker that is in a request without Python's atexit; this one is the last to go, too."""
+        workers = self.workers_of(master, 3)
+        with socket.create_connection(("127.0.0.1", self.port)) as client:
+            client.sendall(b"GET /stall HTTP/1.0\r\n\r\n")
+            (busy,) = wait_until("one stalls", lambda: [pid for pid in workers if self.says(f"/proc/{pid}/status", "(stopped)")])
+            try:
+                master.popen.terminate()
+                wait_until("the others leave", lambda: [pid for pid in workers if self.says(f"/proc/{pid}/fdinfo/*", "FLOCK")] == [busy])
+                self.assertTrue(self.here(), "its code may still run")
+            finally:
+                os.kill(busy, signal.SIGCONT)
+            master.wait()
+
     def gone(self) -> None:
         wait_until("the end is told", lambda: not self.here())
 
@@ -209,9 +240,18 @@ class PresenceTest(unittest.TestCase):
                 wait_until("another one serves", lambda: self.served() not in (0, *before))
                 wait_until("it lives there, too", all_live_there)
                 self.assertEqual(self.run_by("v42"), instance)
-                master.stop(signal.SIGTERM)
+                self.stop_in_a_request(master)
                 self.gone()
                 self.assertNotRegex(master.output(), "release v|Traceback")
+
+    def test_uvicorn(self) -> None:
+        """When it has shut down it dies of the signal, without Python's atexit."""
+        server = self.start("-m", "uvicorn", "--port", str(self.port), "asgi:application")
+        wait_until("it serves", lambda: self.served() or not server.running())
+        self.run_by("v42")
+        server.stop(signal.SIGTERM)
+        self.gone()
+        self.quiet(server)
 
     def test_celery(self) -> None:
         worker = self.start("-m", "celery", "-A", "worker", "worker", "--concurrency", "2", "--loglevel", "info")
