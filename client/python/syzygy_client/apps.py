@@ -3,9 +3,10 @@
 import os
 from typing import Any, List
 
-from django.apps import AppConfig, apps
+from django.apps import AppConfig
 from django.conf import settings
 from django.core import checks
+from django.core.management import get_commands, load_command_class
 
 from . import serving
 from .errors import ConfigurationError
@@ -25,13 +26,15 @@ class SyzygyClientConfig(AppConfig):
 
 def check_order(**_: Any) -> List[checks.CheckMessage]:
     """Django takes a command from the first app that has it."""
-    names = [app.name for app in apps.get_app_configs()]
-    if not hasattr(settings, ROUNDS) or "syzygy" not in names or names.index("syzygy_client") < names.index("syzygy"):
+    first = get_commands()["migrate"]
+    if not hasattr(settings, ROUNDS) or first == "syzygy_client":
+        return []
+    if isinstance(load_command_class(first, "migrate"), type(load_command_class("syzygy_client", "migrate"))):
         return []
     return [
         checks.Warning(
-            'INSTALLED_APPS names "syzygy" before "syzygy_client": migrate is django-syzygy\'s own, and SYZYGY has no effect on it.',
-            hint='Put "syzygy_client" first.',
+            f'INSTALLED_APPS names "{first}" before "syzygy_client": migrate is that app\'s own, and SYZYGY has no effect on it.',
+            hint='Put "syzygy_client" first, or derive that command from syzygy_client.management.commands.migrate.Command.',
             id="syzygy_client.W001",
         )
     ]

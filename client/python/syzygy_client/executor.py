@@ -15,7 +15,7 @@ from django.db.utils import DatabaseError, InterfaceError
 
 from .compare import Claim
 from .databases import is_lock_timeout
-from .fence import Busy, Changed, Name, Target, Unfinished, words_of
+from .fence import Busy, Changed, Commits, Name, Target, Unfinished, words_of
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
 
 try:
@@ -165,10 +165,14 @@ class Run:
                 with self._target.atomic_step(step, self._claim, self._who, last, self._lock_timeout, fake):
                     state = apply(state)
                 break
-            except Busy:
-                self._tell(index, step.id, WAITING)
-                time.sleep(0.25)
+            except (Busy, Unfinished) as error:
+                self._wait(index, step, error)
                 continue
+            except Commits:
+                why_not = self._target.fences_outside()
+                how = f"unfenced: {why_not}" if why_not else "guarded like one with atomic = False"
+                self._warn(f"{step.id} ends its transaction by itself; it is rolled back, and runs again {how}")
+                return self._outside(index, step, last, apply, before)
             except (DatabaseError, InterfaceError) as error:
                 if self._target.is_lost(error) and losses < LOSSES_MAX:
                     losses += 1
@@ -199,16 +203,19 @@ class Run:
                 self.done = index + 1
                 return state
             except (Busy, Unfinished) as error:
-                if isinstance(error, Unfinished) and self._target.abandoned(step):
-                    raise
-                self._tell(index, step.id, WAITING)
-                time.sleep(0.25)
+                self._wait(index, step, error)
             except (DatabaseError, InterfaceError) as error:
                 if self._target.is_lost(error):
                     raise Lost(
                         f"{step.id} runs outside a transaction, and its connection was lost: nobody knows how far it came"
                     ) from error
                 raise
+
+    def _wait(self, index: int, step: Step, why: Exception) -> None:
+        if isinstance(why, Unfinished) and self._target.abandoned(step):
+            raise why
+        self._tell(index, step.id, WAITING)
+        time.sleep(0.25)
 
     def _settled(self, step: Step) -> bool:
         """Was it committed before the connection was lost?"""

@@ -22,6 +22,7 @@ from .errors import RoundEnded, SyzygyError
 from .ledger import LAYOUT, Ledger
 from .plan import UP, Step
 from .rules import EXIT_DATABASE, EXIT_DISAGREE
+from .statements import ends_transaction
 
 POLL_SECONDS = 0.25
 PREPARE_SECONDS = 30.0
@@ -51,6 +52,10 @@ class Unfinished(Changed):
 
 class Busy(Exception):
     """Another process is at a migration right now; nothing was done."""
+
+
+class Commits(BaseException):
+    """A migration was about to end the transaction that holds the fence; nothing was done. No Exception, which a RunPython might catch."""
 
 
 @dataclass(frozen=True)
@@ -242,6 +247,12 @@ class Target:
         if session:
             self._db.terminate(session)
 
+    def wake(self) -> None:
+        """After a wait: servers, poolers and firewalls end connections that are idle. The next statement then makes another."""
+        connection = self._db.connection
+        if connection.connection is not None and not connection.in_atomic_block and not connection.is_usable():
+            connection.close()
+
     def session(self) -> int:
         return self._db.session()
 
@@ -278,8 +289,14 @@ class Target:
             held = self._hold(claim)
             self._check(step, fake)
             began = time.monotonic()
-            yield
+            with self._db.connection.execute_wrapper(self._keep_transaction):
+                yield
             self._done(step, held, who, began, last and claim is not None)
+
+    def _keep_transaction(self, execute: Callable[..., object], sql: object, *more: object) -> object:
+        if self._db.vendor == "postgresql" and isinstance(sql, str) and ends_transaction(sql):
+            raise Commits
+        return execute(sql, *more)
 
     @contextmanager
     def outside_step(self, step: Step, claim: Optional[Claim], who: str, last: bool) -> Iterator[None]:
@@ -301,7 +318,8 @@ class Target:
             try:
                 yield
             except BaseException as error:
-                if not self._db.is_lost(error):  # else nobody knows how far it came, and the mark says so
+                # Else nobody knows how far it came, and the mark says so: a pod that starts again would run it from its beginning.
+                if not self._db.is_lost(error) and not isinstance(error, KeyboardInterrupt):
                     with self._db.writing():
                         self._ledger.write_begun_ended(step.id, words_of(error))
                 raise
@@ -369,9 +387,9 @@ class Target:
 
 
 def _stands(names: Tuple[Name, Tuple[Name, ...]], recorded: AbstractSet[Name]) -> bool:
-    """A squashed migration stands where all that it replaces do."""
+    """A squashed migration stands where all that it replaces do, as for Django: its own record outlives their being reverted one by one."""
     own, replaced = names
-    return own in recorded or (bool(replaced) and all(name in recorded for name in replaced))
+    return all(name in recorded for name in replaced or (own,))
 
 
 def left_unfinished(mark: Begun) -> str:

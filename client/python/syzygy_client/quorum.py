@@ -195,6 +195,8 @@ def _database(alias: str) -> str:
     here = database.identity()
     if connection.vendor == "sqlite" and os.path.exists(here.database):  # containers share a file, and not their host's name
         return f"{os.stat(here.database).st_ino} {here.database}"
+    if connection.vendor == "postgresql":  # projects may share a database, each in a schema of its own
+        return f"{here.system} {here.database} {database.execute('select pg_catalog.current_schema()')[0][0]}"
     return f"{here.system} {here.database}"
 
 

@@ -13,6 +13,7 @@ import unittest
 from typing import Dict, List
 
 from ..support.daemon import Daemon, get_json
+from ..support.pooler import Pooler
 from ..support.postgres import Postgres
 from ..support.processes import SLOWNESS, Process, wait_until
 from .shop import FILL, INITIAL, PARTIES, SETTINGS, STEPS, Shop
@@ -21,6 +22,18 @@ LEASE = 4 * SLOWNESS
 ANOTHER_VENDOR = """
 from django.db.backends.sqlite3.base import DatabaseWrapper
 DatabaseWrapper.vendor = "another"
+"""
+# With $SHOP_HALT a process halts behind its first look at the record of 0002_fill, until it gets the advisory lock 2.
+HALTS = """
+import os
+from django.db import connection
+def halt(execute, sql, params, *more):
+    result = execute(sql, params, *more)
+    if "django_migrations" in sql and "0002_fill" in (params or ()) and os.environ.pop("SHOP_HALT", ""):
+        print("halted")
+        connection.connection.execute("SET LOCAL lock_timeout = 0; SELECT pg_advisory_lock(2)")
+    return result
+connection.execute_wrappers.append(halt)
 """
 
 
@@ -249,6 +262,53 @@ class RoundsTest(unittest.TestCase):
         self.ended(shop, [alone, *clusters.values()])
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
 
+    def test_a_step_outside_a_transaction_ends_while_another_looks_at_it(self) -> None:
+        """It is not recorded yet at one look, and its mark is gone at the next."""
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
+        shop.elected = "Applying shop.0002_fill"
+        shop.write("shop/models.py", HALTS)
+        with self.postgres.connect(shop.database) as gate:
+            gate.execute("SELECT pg_advisory_lock(1), pg_advisory_lock(2)")
+            first = shop.migrate("eu-west", quorum=0, SHOP_SQL="SELECT pg_advisory_lock(1)")
+            shop.applier({"eu-west": first}, "pg_advisory_lock")
+            second = shop.migrate("us-east", quorum=0, SHOP_HALT="1")
+            shop.waits(second, "halted")
+            gate.execute("SELECT pg_advisory_unlock(1)")
+            self.ended(shop, [first])
+        self.ended(shop, [second])
+        self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
+
+    def test_through_a_pooler_what_is_unfenced_is_told_without_a_quorum_too(self) -> None:
+        shop, pooler = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL}), Pooler(self.postgres)
+        self.addCleanup(pooler.close)
+        self.ended(shop, [shop.migrate("eu-west", "shop", "0001", quorum=0, SHOP_PORT=str(pooler.port))])
+        self.assertNotIn("unfenced", shop.said())
+        self.ended(shop, [shop.migrate("eu-west", quorum=0, SHOP_PORT=str(pooler.port))])
+        self.assertRegex(shop.said(), r"(?s)atomic = False run unfenced here: a pooler.*Applying shop.0002_fill")
+
+    def test_who_waits_outlives_its_idle_connection(self) -> None:
+        """Of two who have lost theirs one takes over, and one hears of it."""
+        shop = self.shop()
+        clusters = shop.together(SHOP_SQL="SELECT pg_sleep(60) FROM syzygy.fence WHERE token = 1")
+        applier = clusters.pop(shop.applier(clusters))
+        for process in clusters.values():
+            shop.waits(process, "step 2 of 4")
+        shop.query("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle'")
+        applier.stop(signal.SIGTERM)
+        self.ended(shop, clusters)
+        self.assertEqual((shop.recorded(), shop.fills()), (list(STEPS), 1))
+
+    def test_a_migration_that_commits_by_itself(self) -> None:
+        shop = self.shop()
+        with self.postgres.connect(shop.database) as gate:
+            gate.execute("SELECT pg_advisory_lock(1)")
+            clusters = shop.together(SHOP_SQL="COMMIT; SELECT pg_advisory_lock(1)")
+            shop.applier(clusters, "pg_advisory_lock")
+            alone = shop.migrate("sa-east", quorum=0)
+            shop.waits(alone, "shop.0002_fill: waiting for another process")
+        self.ended(shop, [alone, *clusters.values()])
+        self.assertEqual((shop.recorded(), shop.fills()), (list(STEPS), 1))
+
     def test_one_without_a_quorum_is_overtaken_at_every_migration(self) -> None:
         steps = {f"{number:04}_step": "" for number in range(1, 15)}
         shop = self.shop(steps)
@@ -300,6 +360,14 @@ class RoundsTest(unittest.TestCase):
                 shop.write("settings.py", SETTINGS + 'MIGRATION_QUORUM_BACKEND = "syzygy_client.quorum.SyzygyQuorum"\n')
                 shop.write("shop/models.py", vendor + 'import os, socket\nsocket.gethostname = lambda: os.environ["SYZYGY_PARTY"]\n')
                 self.ended(shop, shop.together("--quorum-timeout", "20", SYZYGY_PREFIX=shop.target))
+
+    def test_projects_in_two_schemas_do_not_meet_at_a_barrier(self) -> None:
+        shop = self.shop()
+        shop.write("settings.py", SETTINGS + 'MIGRATION_QUORUM_BACKEND = "syzygy_client.quorum.SyzygyQuorum"\n')
+        with self.postgres.connect(shop.database) as owner:
+            owner.execute("CREATE SCHEMA blog")
+        for party, schema in (("eu-west", "public"), ("us-east", "blog")):
+            shop.waits(shop.migrate(party, quorum=2, SYZYGY_PREFIX=shop.target, PGOPTIONS=f"-c search_path={schema}"), "1 of 2 parties")
 
     def test_the_tests_of_a_project_keep_their_quorum_backend(self) -> None:
         shop = self.shop()
@@ -458,6 +526,18 @@ class RoundsTest(unittest.TestCase):
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
 
+    def test_outside_a_transaction_stopped(self) -> None:
+        """A pod that is evicted and starts again does not run the first half a second time, until somebody says that it may."""
+        shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
+        clusters = shop.together(SHOP_SQL="SELECT pg_sleep(60)")
+        clusters.pop(shop.applier(clusters)).stop(signal.SIGTERM)
+        self.ended(shop, [shop.migrate("eu-west", quorum=0), *clusters.values()], 84)
+        self.assertEqual(shop.fills(), 1)
+        url = f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{shop.database}"
+        repair = [os.environ["SYZYGY"], "history", "repair", "shop.0002_fill", "--database", url, "--reason", "it may run again"]
+        subprocess.run(repair, check=True, stdout=subprocess.DEVNULL, timeout=60)
+        self.ended(shop, [shop.migrate("eu-west", quorum=0)])
+
     def test_a_stale_applier_that_comes_back_changes_nothing(self) -> None:
         shop = self.shop()
         clusters = shop.together(SHOP_SQL="SELECT pg_sleep(1)", SYZYGY_ON_BLOCKED="terminate")
@@ -479,6 +559,13 @@ class RoundsTest(unittest.TestCase):
         shop.step("0003_size", STEPS["0003_size"], "0001_squashed")
         self.ended(shop, shop.together())
         self.assertEqual(sorted(shop.recorded()), ["0001_initial", "0001_squashed", "0002_fill", "0003_size", "0004_less"])
+        self.assertEqual(shop.fills(), 1)
+
+    def test_a_squashed_migration_whose_parts_were_reverted_one_by_one(self) -> None:
+        shop = self.shop()
+        shop.step("0001_squashed", f"{INITIAL}, {FILL}", more='replaces = [("shop", "0001_initial"), ("shop", "0002_fill")]')
+        for goal in ("0001_squashed", "0001_initial", "zero", "0001_squashed"):
+            self.ended(shop, [shop.migrate("eu-west", "shop", goal, quorum=0)])
         self.assertEqual(shop.fills(), 1)
 
     def test_a_lock_that_an_application_holds(self) -> None:
@@ -509,6 +596,15 @@ class RoundsTest(unittest.TestCase):
             [sys.executable, "manage.py", "check"], cwd=shop.scratch.path, env=shop.environment("eu-west"), capture_output=True, text=True
         )
         self.assertIn('Put "syzygy_client" first', check.stderr)
+
+    def test_a_migrate_of_the_project_that_hides_ours_is_told(self) -> None:
+        shop = self.shop({"0001_initial": INITIAL})
+        shop.write("settings.py", SETTINGS + 'SYZYGY = {}\nINSTALLED_APPS = ["shop", "syzygy_client"]\n')
+        for base, told in (("django.core", True), ("syzygy_client", False)):
+            shop.write("shop/management/commands/migrate.py", f"from {base}.management.commands.migrate import Command\n")
+            process = shop.migrate("eu-west", quorum=0)
+            self.ended(shop, [process])
+            self.assertEqual("syzygy_client.W001" in process.output(), told, process.output())
 
     def test_sqlite(self) -> None:
         shop = self.shop()

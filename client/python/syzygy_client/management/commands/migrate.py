@@ -316,6 +316,10 @@ class _Round(_Migrate):
                     with self.interrupts.hold():
                         self.session.close()
 
+    def applied(self) -> object:
+        self.database.wake()
+        return super().applied()
+
     def read_pending(self) -> Pending:
         plan = self.plan()
         snapshot = self.database.snapshot()
@@ -374,6 +378,7 @@ class _Round(_Migrate):
         return False
 
     def _apply(self, session: Session, elected: Elected) -> None:
+        self.database.wake()
         why_not = self.database.fences_outside()
         fenced = not why_not or all(step.atomic for step in elected.plan.steps)
         if not fenced:
