@@ -1,10 +1,12 @@
 """What can be wrong with a RunPython operation, which no SQL shows. Needs nothing but the standard library."""
 
 import ast
+import enum
 import functools
 import inspect
 import sys
 import textwrap
+from contextlib import suppress
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
 
 
@@ -36,9 +38,20 @@ def _name(function: Any) -> str:
 
 
 def _unwrapped(function: Any) -> Any:
+    """What holds the code: behind partial(), decorators, and objects that can be called."""
     while isinstance(function, functools.partial):
         function = function.func
-    return function
+    function = inspect.unwrap(function)
+    return function.__call__ if callable(function) and not inspect.isroutine(function) else function
+
+
+def _around(function: Any) -> Dict[str, Any]:
+    """The names that it sees: those of its module, and of the function that made it."""
+    around = dict(getattr(function, "__globals__", {}))
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+        with suppress(ValueError):  # never assigned
+            around[name] = cell.cell_contents
+    return around
 
 
 def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[str]) -> Iterator[Finding]:
@@ -54,7 +67,7 @@ def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[s
             if _is_model(getattr(function, "__globals__", {}).get(known)):
                 yield _imported(name, known, first, file)
         return
-    named = [argument.arg for argument in tree.args.args]
+    named = [argument.arg for argument in tree.args.args[inspect.ismethod(function) :]]
     usual = len(named) >= 2 and named[0] in ("apps", "_apps") and named[1] in ("schema_editor", "_schema_editor")
     if outermost and name != "noop" and partial is function and not usual:
         yield Finding("python-arguments", "note", f"{name}() should take (apps, schema_editor), as every reader expects", first, file)
@@ -84,7 +97,7 @@ def _imported(function: str, model: str, line: int, file: str = "") -> Finding:
 
 def _models(tree: ast.FunctionDef, name: str, function: Any) -> Iterator[Finding]:
     """Each model that it uses and has not got from apps.get_model(), at its first use."""
-    around: Dict[str, Any] = getattr(function, "__globals__", {})
+    around = _around(function)
     imported: Dict[str, Any] = {}  # by the name that it has here
     own: Set[str] = {argument.arg for argument in tree.args.args}
     for node in ast.walk(tree):
@@ -100,6 +113,8 @@ def _models(tree: ast.FunctionDef, name: str, function: Any) -> Iterator[Finding
         elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
             own.add(node.id)
     told: Set[str] = set()
+    hints = [getattr(node, kind, None) for node in ast.walk(tree) for kind in ("annotation", "returns")]
+    hinting = {id(node) for hint in hints if hint for node in ast.walk(hint)}
     uses = {id(node.value): node for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
     for node in sorted((one for one in ast.walk(tree) if isinstance(one, (ast.Name, ast.ImportFrom))), key=lambda one: one.lineno):
         if isinstance(node, ast.ImportFrom):
@@ -107,14 +122,17 @@ def _models(tree: ast.FunctionDef, name: str, function: Any) -> Iterator[Finding
                 if imported.get(alias.asname or alias.name) is _UNSEEN:  # its module cannot be looked into
                     yield _imported(name, alias.name, node.lineno)
             continue
-        if not isinstance(node.ctx, ast.Load) or node.id in told:
+        if not isinstance(node.ctx, ast.Load) or node.id in told or id(node) in hinting:
             continue
         what = imported[node.id] if node.id in imported else None if node.id in own else around.get(node.id)
         use = uses.get(id(node))
         while inspect.ismodule(what) and use:
             what, use = getattr(what, use.attr, None), uses.get(id(use))
         used = use.attr if use else ""
-        if getattr(what, "__name__", "") == "get_user_model" or (_is_model(what) and not used.isupper()):  # a constant is one at any time
+        if used == "get_model" and what is not None and what is getattr(sys.modules.get("django.apps"), "apps", None):
+            told.add(node.id)
+            yield _imported(name, "of django.apps.apps.get_model()", node.lineno)
+        elif getattr(what, "__name__", "") == "get_user_model" or (_is_model(what) and not _is_constant(what, used)):
             told.add(node.id)
             yield _imported(name, str(getattr(what, "__name__", "")) if _is_model(what) else "of get_user_model()", node.lineno)
 
@@ -133,6 +151,11 @@ def _from_module(node: ast.ImportFrom, name: str, around: Dict[str, Any]) -> Any
         return found
     looks = name == "models" if not node.module else "models" in module.split(".") and name[:1].isupper() and not name.isupper()
     return _UNSEEN if looks and not module.startswith("django.") else None
+
+
+def _is_constant(model: Any, name: str) -> bool:
+    """It is one at any time; so are choices."""
+    return name.isupper() or isinstance(inspect.getattr_static(model, name, None), enum.EnumMeta)
 
 
 def _is_model(value: Any) -> bool:

@@ -179,7 +179,7 @@ class LintTest(unittest.TestCase):
             m0004_full='AlterField("Order", "note", models.TextField(default=""))',
         )
         rules = self.rules(self.lint(project, "shop.0003", "shop.0004", "--output", "json"))
-        for rule in ("drop-default", "new-foreign-key", "loosen-constraint", "sql-unknown"):
+        for rule in ("drop-default", "foreign-key", "loosen-constraint", "sql-unknown"):
             self.assertNotIn(rule, " ".join(rules))
         self.assertIn("shop.0004_full set-not-null", rules)
 
@@ -188,12 +188,12 @@ class LintTest(unittest.TestCase):
             m0002_key='CreateModel("Line", [("id", models.BigAutoField(primary_key=True)), ("of", models.ForeignKey("Order", models.CASCADE))])',
             m0003_field='RenameField("Line", "of", "within")',
             m0004_model='RenameModel("Order", "Sale")',
-            m0005_elsewhere='AlterField("Line", "within", models.ForeignKey("self", models.CASCADE))',
+            m0005_elsewhere='AlterField("Line", "within", models.ForeignKey("self", models.CASCADE, db_column="other"))',
             m0006_gone='RemoveField("Line", "within")',
         )
         rules = self.rules(self.lint(project, "--output", "json"))
-        told = [rule for rule in rules if rule.endswith(("new-foreign-key", "loosen-constraint"))]
-        self.assertEqual(told, ["shop.0005_elsewhere new-foreign-key"])
+        told = [rule for rule in rules if rule.endswith(("new-foreign-key", "foreign-key-scan", "loosen-constraint"))]
+        self.assertEqual(told, ["shop.0005_elsewhere foreign-key-scan", "shop.0005_elsewhere new-foreign-key"])
 
     def test_a_model_is_found_behind_its_modules(self) -> None:
         module, head, end = "django.contrib.auth.models", "def fill(apps, schema_editor):\n    ", "\n#\nRunPython(fill, fill)"
@@ -205,6 +205,44 @@ class LintTest(unittest.TestCase):
         self.assertEqual(
             self.rules(self.lint(project, "--output", "json")), ["shop.0002_top imported-model", "shop.0003_within imported-model"]
         )
+
+    def test_a_model_is_found_however_the_code_is_made_and_only_where_it_is_used(self) -> None:
+        head = (
+            "from django.contrib.auth.models import User\nfrom django.db.transaction import atomic\nfrom django.apps import apps as now\n"
+        )
+        fill = "def fill(apps, schema_editor):"
+        codes = {
+            "m0002_decorated": f"@atomic\n{fill} User.objects.count()",
+            "m0003_object": "class Fill:\n    def __call__(self, apps, schema_editor): User.objects.count()\nfill = Fill()",
+            "m0004_closure": f"def make(model):\n    {fill} model.objects.count()\n    return fill\nfill = make(User)",
+            "m0005_registry": f"{fill} now.get_model('auth.User').objects.count()",
+            "m0006_choices": f"User.Kind = models.TextChoices('Kind', 'A B')\n{fill} print(User.Kind.A)",
+            "m0007_hint": f"{fill} one: User = apps.get_model('auth.User').objects.first()",
+        }
+        project = self.project(**{name: f"{head}{code}\n#\nRunPython(fill, fill)" for name, code in codes.items()})
+        self.assertEqual(
+            self.rules(self.lint(project, "--output", "json")), [f"shop.{name[1:]} imported-model" for name in list(codes)[:4]]
+        )
+
+    def test_python_under_a_lock_however_that_is_written(self) -> None:
+        python, alter = "RunPython(print, print)", 'migrations.RunSQL("ALTER TABLE shop_order ADD {} int", "")'
+        project = self.project(
+            m0002_small=f'RunSQL("alter table public.shop_order\\n add a int", ""); {python}',
+            m0003_lock=f'RunSQL("LOCK shop_order", ""); {python}',
+            m0004_within=f"SeparateDatabaseAndState([{alter.format('b')}, migrations.{python}])",
+            m0005_before=f"SeparateDatabaseAndState([migrations.{python}, {alter.format('c')}])",
+            m0006_weaker=f'RunSQL("LOCK TABLE shop_order IN SHARE MODE -- no ALTER TABLE shop_order here", ""); {python}',
+            m0007_new=f'{INITIAL.replace("Order", "A")}; RenameModel("A", "B"); RemoveField("B", "note"); {python}',
+        )
+        told = [rule[5:9] for rule in self.rules(self.lint(project, "--output", "json")) if rule.endswith("python-under-lock")]
+        self.assertEqual(told, ["0002", "0003", "0004"])
+
+    def test_percent_signs_named_values_and_comments_in_sql(self) -> None:
+        project = self.project(
+            m0002_share='AddField("Order", "share", models.TextField(null=True, db_comment="in %"))',
+            m0003_sql='RunSQL([("SELECT %(a)s", {"a": 1}), "SELECT 1 -- one", "CREATE INDEX x ON shop_order (note)"], "")',
+        )
+        self.assertEqual(self.rules(self.lint(project, "shop.0003", "--output", "json")), ["shop.0003_sql create-index"])
 
     def test_the_baseline_outlives_another_apps_migration(self) -> None:
         project = self.project(m0002_index='AddIndex("Order", models.Index(fields=["number"], name="by_number"))')
@@ -284,6 +322,9 @@ class LintTest(unittest.TestCase):
             file.write(text.replace("0001_initial", "0002_less").replace('"note", "text"', '"number", "nr"'))
         self.assertEqual(self.rules(self.lint(project, "--since", "HEAD", "--output", "json"))[0][:9], "shop.0003")
         self.assertEqual(self.lint(project, "--since", "nowhere").returncode, 2)
+        apart = subprocess.check_output([*git, "commit-tree", "-m", "apart", "HEAD^{tree}"], text=True).strip()
+        said = self.lint(project, "--since", apart, "--include-apps", "shpo").stderr
+        self.assertRegex(said, "shpo: no app has that label\n.*a shallow clone needs")
         subprocess.run(
             [sys.executable, "-B", "manage.py", "migrate", "shop", "0002"],
             cwd=project,
@@ -299,6 +340,7 @@ class LintTest(unittest.TestCase):
         for name, text in (
             ("settings.py", 'MIGRATION_LINTER_OPTIONS = {"exclude_migration_tests": ["CREATE_INDEX"]}'),
             ("setup.cfg", "[django_migration_linter]\nexclude_migration_tests = CREATE_INDEX"),
+            ("setup.cfg", "[django_migration_linter]\napp_label = shop\nmigration_name = 0001"),
             ("tox.ini", "[django_migration_linter]\nignore_name_contains = index"),
             ("pyproject.toml", '[tool.django_migration_linter]\nignore_name = ["0002_index"]'),
             ("syzygy.toml", '[lint.severity]\ncreate-index = "off"'),

@@ -74,12 +74,14 @@ def add_selection(parser: ArgumentParser) -> None:
 
 def complete(options: Dict[str, Any], django: Dict[str, Any], warn: Callable[[str], None]) -> Dict[str, Any]:
     """Fills in what the command line did not say. Raises Invalid."""
-    done = dict(options)
+    done: Dict[str, Any] = {"app_label": None, "migration_name": None, **options}
     _take_flags(done)
     for given in (django, _read_ini(done), _read_toml("pyproject.toml", warn).get("tool", {}).get(SECTION, {})):
         for name, value in given.items():
             if name in done and not done[name] and done[name] != [] and value not in (None, False):
                 done[name] = _listed(value) if name in LISTS else value
+    if done["app_label"] and not done.get("labels"):
+        done["labels"] = [f"{done['app_label']}.{done['migration_name'] or ''}"]
     _take_syzygy(done, warn)
     unknown = [one for one in done["severity"] if one.partition("=")[2] not in LEVELS]
     if unknown:

@@ -1,32 +1,26 @@
-"""A project's migrations before ``syzygy lint``: which ones, as files that it reads, and its findings in terms of Django's files."""
+"""A project's migrations before ``syzygy lint``: as files that it reads, and its findings in terms of Django's files."""
 
 import json
 import os
 import re
-import shutil
-import subprocess
-import sys
 import tempfile
-from typing import Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
-from django.db import DEFAULT_DB_ALIAS, DatabaseError, connections
+from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations import RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
-from django.db.migrations.recorder import MigrationRecorder
 
 from ..run_python import look_at
 from .advice import INSTEAD, OWN, Rule, rules_of
+from .locks import locked_by
+from .program import Failed, run
 from .report import Finding, Report
 from .source import Ignore, Source, shown_path
 from .sql import BEFORE, Key, Part, Writer, Written, flat, load, order, parents
 
 DIALECTS = ("postgresql", "sqlite")
 NOT_OF_DJANGO = ("drop-cascade=off", "no-way-back=off")  # it writes CASCADE by itself; the way back is looked for in the operations
-
-
-class Failed(Exception):
-    """It could not run."""
 
 
 class _File(NamedTuple):
@@ -38,8 +32,9 @@ class _File(NamedTuple):
 
 
 class Project:
-    def __init__(self, options: Dict[str, Any], warn: Callable[[str], None]) -> None:
-        self.options, self.warn = options, warn
+    def __init__(self, options: Dict[str, Any]) -> None:
+        self.options = options
+        self.program = options.get("syzygy") or "syzygy"
         alias = options.get("database") or DEFAULT_DB_ALIAS
         if alias not in connections:
             raise Failed(f"DATABASES has no {alias}; there are: {', '.join(connections)}")
@@ -66,70 +61,6 @@ class Project:
         if key not in self._sources:
             self._sources[key] = Source(self.loader.graph.nodes[key])
         return self._sources[key]
-
-    # ---- which ones
-
-    def choose(self, labels: List[str]) -> Set[Key]:
-        options, nodes = self.options, self.loader.graph.nodes
-        include, exclude = options.get("include_apps"), options.get("exclude_apps") or []
-        wanted = (
-            self._labelled(labels)
-            if labels
-            else {key for key in nodes if include or options.get("third_party") or not _third_party(key[0])}
-        )
-        names, contains = options.get("include_name"), options.get("include_name_contains") or ""
-        not_names, not_contains = options.get("ignore_name") or [], options.get("ignore_name_contains")
-        wanted = {
-            (app, name)
-            for app, name in wanted
-            if (not include or app in include) and app not in exclude and (not names or name in names) and name not in not_names
-            and contains in name and not (not_contains and not_contains in name)
-            and not (options.get("ignore_initial_migrations") and nodes[app, name].initial)
-        }  # fmt: skip
-        if options.get("applied_migrations") or options.get("unapplied_migrations"):
-            try:
-                applied = MigrationRecorder(self.connection).applied_migrations()
-            except DatabaseError as error:
-                raise Failed(f"what is applied stands in the database {self.connection.alias}: {' '.join(str(error).split())}") from None
-            wanted = {key for key in wanted if (key in applied) == bool(options.get("applied_migrations"))}
-        if options.get("include_migrations_from"):
-            listed = tuple(os.sep + line for line in _listed(options["include_migrations_from"]))  # from wherever git was asked
-            wanted = {key for key in wanted if self.source(key).absolute.endswith(listed)}
-        if options.get("git_commit_id"):
-            wanted &= self._of_files(_changed(options.get("project_root_path") or ".", options["git_commit_id"]))
-        if options.get("exclude_files"):
-            wanted -= self._of_files([], options["exclude_files"])
-        return {
-            key
-            for key in wanted
-            if not any(base.__name__ == "IgnoreMigration" for one in nodes[key].operations for base in type(one).__mro__)
-        }
-
-    def _labelled(self, labels: List[str]) -> Set[Key]:
-        nodes, known = self.loader.graph.nodes, self.loader.migrated_apps
-        if len(labels) == 2 and labels[0] in known and labels[1] not in known and "." not in labels[1]:  # as lintmigrations has it
-            labels = [".".join(labels)]
-        wanted: Set[Key] = set()
-        for label in labels:
-            app, _, prefix = label.partition(".")
-            found = {key for key in nodes if key[0] == app and key[1].startswith(prefix)}
-            squashed = {key for key in self.loader.disk_migrations if key[0] == app and prefix and key[1].startswith(prefix)} - set(nodes)
-            for key in squashed:  # what it is made of is still there, and says the same
-                found |= {one for one in self.loader.disk_migrations[key].replaces if one in nodes}
-            if not found:
-                raise Failed(f"{label} names no migration; write the label of an app, or APP.MIGRATION")
-            wanted |= found
-        return wanted
-
-    def _of_files(self, paths: Iterable[str], patterns: Iterable[str] = ()) -> Set[Key]:
-        wanted = {os.path.realpath(path) for path in paths}
-        matches = [re.compile(re.escape(pattern).replace(r"\*", ".*").replace(r"\?", ".") + r"\Z") for pattern in patterns]
-        found: Set[Key] = set()
-        for key, migration in self.loader.graph.nodes.items():
-            path = getattr(sys.modules.get(type(migration).__module__), "__file__", None) or ""
-            if os.path.realpath(path) in wanted or any(match.match(shown_path(path)) for match in matches):
-                found.add(key)
-        return found
 
     # ---- the directory
 
@@ -196,6 +127,8 @@ class Project:
                 text = _disarmed(part, migration.operations[part.operation]).split("\n")
                 operations.update({number: part.operation for number in range(len(lines) + 1, len(lines) + len(text) + 1)})
                 lines += text
+                if "--" in text[-1]:  # Django's semicolon may have ended up in a comment
+                    lines.append(";")
             if written[key].back or (written[key].parts and all(one.reversible for one in migration.operations)):
                 lines += ["-- syzygy:down", *written[key].back]
             files[key] = _File(f"{numbers[key]:05}_{key[0]}_{key[1]}.sql", "\n".join(lines) + "\n", operations)
@@ -260,7 +193,11 @@ class Project:
             *self.options.get("flag", []),
         ]
         told = json.loads(
-            self._run(["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags], directory)
+            run(
+                self.program,
+                ["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags],
+                directory,
+            )
         )
         report.statements = told["statements"]
         report.assumptions = [
@@ -271,10 +208,13 @@ class Project:
             key = keys[os.path.basename(one["file"])]
             operations, lines = files[key].operations, files[key].text.split("\n")
             operation = operations.get(one["line"], -1)
-            statement = next((part for part in written[key].parts if lines[one["line"] - 1] in part.sql), Part(operation, ""))
+            parts = [part for part in written[key].parts if part.operation == operation]
+            statement = next((part for part in parts if lines[one["line"] - 1] in part.sql), Part(operation, ""))
             ambiguous = any((known.rule, known.migration) == ("stage-ambiguous", ".".join(key)) for known in report.findings)
             by_hand = any(at == operation and isinstance(it, RunSQL) for at, it in flat(self.loader.graph.nodes[key].operations))
-            if (one["rule"] == "stage-ambiguous" and ambiguous) or (not by_hand and _written_by_django(one, operation, written[key])):
+            if (one["rule"] == "stage-ambiguous" and ambiguous) or (not by_hand and _written_by_django(one, parts)):
+                continue
+            if statement.anew and one["rule"] in ("new-foreign-key", "foreign-key-scan"):
                 continue
             in_python = _renumbered(one["message"], operations, self.source(key))
             safe = one["safe"].replace("-- syzygy:no-transaction", "-- atomic = False")
@@ -292,14 +232,16 @@ class Project:
 
     def _look_at_python(self, report: Report, key: Key, written: Written) -> None:
         migration, source = self.loader.graph.nodes[key], self.source(key)
+        pythons = 0
         for number, operation in flat(migration.operations):
             if isinstance(operation, RunPython):
+                pythons += 1
                 for found in look_at(operation):
                     here = os.path.abspath(found.file or source.absolute) == source.absolute
                     where = "" if here else f" ({shown_path(found.file)}:{found.line})"
                     self._add(report, key, found.rule, found.message + where, number, line=found.line if here else 0)
                 locked = (
-                    _locked(written, number)
+                    locked_by(part for part in written.parts if not part.late and part.pythons < pythons)
                     if migration.atomic and self.dialect == "postgresql" and operation.code is not RunPython.noop
                     else None
                 )
@@ -356,7 +298,11 @@ class Project:
             file.write('[stages.fallback]\n"*" = "pre_deploy"\n')  # recognised by its source: no opinion
         try:
             told = json.loads(
-                self._run(["--config", config, "plan", ".", "--format", "plain", "--dialect", self.dialect, "--output", "json"], ours)
+                run(
+                    self.program,
+                    ["--config", config, "plan", ".", "--format", "plain", "--dialect", self.dialect, "--output", "json"],
+                    ours,
+                )
             )
         except (Failed, ValueError):
             return  # what is wrong with the files, lint says
@@ -366,63 +312,6 @@ class Project:
             if inferred and stages[key] and step["stage"] != stages[key] and "nothing in it" not in step["why"]:
                 why = re.sub(r"^inferred: | \([^()]*\)$", "", step["why"])
                 self._add(report, key, "stage", f"django-syzygy runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}")
-
-    def _run(self, words: List[str], directory: str) -> str:
-        program = self.options.get("syzygy") or "syzygy"
-        if program == "syzygy" and not shutil.which(program):  # pip puts it beside this Python, which PATH need not name
-            program = shutil.which(program, path=os.path.dirname(sys.executable)) or program
-        if os.path.dirname(program):  # it runs in another directory
-            program = os.path.abspath(program)
-        try:
-            done = subprocess.run([program, *words], cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
-        except OSError as error:
-            if isinstance(error, FileNotFoundError):
-                raise Failed(
-                    f"the program {program} is not there; install the wheel syzygy-cli, or name the program with --syzygy or SYZYGY"
-                ) from None
-            raise Failed(f"the program {program} does not start: {error.strerror}") from None
-        if done.returncode not in (0, 1) or not done.stdout:
-            raise Failed(done.stderr.strip() or f"{program} ended with {done.returncode}")
-        return done.stdout
-
-
-def _third_party(label: str) -> bool:
-    try:
-        path = apps.get_app_config(label).path
-    except LookupError:
-        return True
-    return not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
-
-
-def _listed(path: str) -> List[str]:
-    try:
-        with open(path, encoding="utf-8") as file:
-            return [line.strip() for line in file if line.strip()]
-    except OSError as error:
-        raise Failed(f"--include-migrations-from {path}: {error.strerror}") from None
-
-
-def _changed(root: str, revision: str) -> List[str]:
-    """Since the branch left it, whether committed or not."""
-
-    def git(*words: str, where: str = root) -> str:
-        try:
-            done = subprocess.run(
-                ["git", "-C", where, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8", errors="surrogateescape"
-            )
-        except FileNotFoundError:
-            raise Failed("--since needs git, which is not there") from None
-        if done.returncode:
-            raise Failed(f"--since {revision}: {done.stderr.strip().splitlines()[0] if done.stderr.strip() else 'git failed'}")
-        return done.stdout
-
-    top = git("rev-parse", "--show-toplevel").rstrip("\n")
-    commit = git("rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}").strip()
-    base = git("merge-base", commit, "HEAD").strip()
-    names = git("diff", "--name-only", "-z", "--diff-filter=d", base, where=top) + git(
-        "ls-files", "--others", "--exclude-standard", "-z", where=top
-    )
-    return [os.path.join(top, name) for name in names.split("\0") if name]
 
 
 def _disarmed(part: Part, operation: Any) -> str:
@@ -435,28 +324,13 @@ def _renumbered(message: str, operations: Dict[int, int], source: Source) -> str
     return re.sub(r"\bline (\d+)\b", lambda match: f"line {source.place(operations.get(int(match.group(1)), -1)).line}", message)
 
 
-def _written_by_django(finding: Dict[str, Any], operation: int, written: Written) -> bool:
+def _written_by_django(finding: Dict[str, Any], parts: List[Part]) -> bool:
     """What altering one field takes, and undoes itself: a foreign key is dropped and made anew, a default set for the rows that are there."""
-    same = [part.sql for part in written.parts if part.operation == operation]
+    same = [part.sql for part in parts]
     if finding["rule"] == "drop-default":
         column = re.search(r"column (\S+) of table", finding["message"])
         return column is not None and any(re.search(rf'ALTER COLUMN "?{re.escape(column.group(1))}"? SET DEFAULT', sql) for sql in same)
     text = "\n".join(same)
     if finding["rule"] == "loosen-constraint" and "NOT NULL" not in finding["message"]:
         return "DROP CONSTRAINT" in text and ("FOREIGN KEY" in text or "DROP COLUMN" in text)
-    if finding["rule"] == "new-foreign-key":  # where nothing is renamed, the program knows the same key again by itself
-        return "DROP CONSTRAINT" in text and " RENAME " in text
     return False
-
-
-def _locked(written: Written, operation: int) -> Optional[Tuple[int, str]]:
-    """The operation before this one, and the table, that nobody gets into until the transaction ends."""
-    created: Set[str] = set()
-    for part in written.parts:
-        if part.late or part.operation >= operation:
-            continue
-        created.update(re.findall(r'CREATE TABLE (?:IF NOT EXISTS )?"?([^\s"(]+)', part.sql))
-        for table, rest in re.findall(r'ALTER TABLE (?:IF EXISTS |ONLY )*"?([^\s"]+)"? ([^;]*)', part.sql):
-            if table not in created and not re.match(r"VALIDATE|ADD CONSTRAINT \S+ FOREIGN KEY|ALTER COLUMN \S+ SET STATISTICS", rest):
-                return part.operation, table
-    return None

@@ -10,12 +10,12 @@ import os
 import sys
 import tempfile
 from contextlib import suppress
-from typing import Any, Dict, Iterable, Iterator, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
 
 import django
 from django.conf import settings
 from django.db import router
-from django.db.migrations import RunPython, RunSQL, SeparateDatabaseAndState
+from django.db.migrations import RenameField, RenameModel, RunPython, RunSQL, SeparateDatabaseAndState
 from django.db.migrations.exceptions import NodeNotFoundError
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
@@ -34,6 +34,8 @@ class Part(NamedTuple):
     operation: int
     sql: str
     late: bool = False  # it runs behind all operations
+    anew: bool = False  # it adds a foreign key that Django has just dropped
+    pythons: int = 0  # how many RunPython of the migration run before it
 
 
 class Written(NamedTuple):
@@ -115,7 +117,7 @@ class Writer:
         self._behind: List[Key] = []  # whose operations the state lacks
         self._digests: Dict[Key, str] = {}
         self._editor = _editor(connection)
-        self._surroundings = _surroundings(connection)
+        self._surroundings = (hashlib.sha256(_file_of(self)).hexdigest(), *_surroundings(connection))
 
     def write(self, before: List[Key], plan: List[Key]) -> Dict[Key, Written]:
         written: Dict[Key, Written] = {}
@@ -156,7 +158,8 @@ class Writer:
         editor = self._editor()
         for model in self._catch_up().apps.get_models():
             if model._meta.can_migrate(self._connection):
-                editor.create_model(model)
+                with suppress(Exception):  # of any field: that table is not known then, and is judged with more care
+                    editor.create_model(model)
         for statement in editor.deferred_sql:
             editor.execute(statement, None)
         return Written([Part(0, str(sql)) for sql in editor.collected_sql], {}, [])
@@ -168,15 +171,21 @@ class Writer:
         untold: Dict[int, str] = {}
         back: List[str] = []
         deferred: Dict[int, int] = {}  # the operation of each statement that runs at the end
+        pythons = 0
         for number, operation in enumerate(migration.operations):
             old = state.clone()
             operation.state_forwards(app, state)
             try:
-                self._forwards(operation, app, editor, old, state)
+                for inner, then, now in _steps(operation, app, old, state):
+                    pythons += isinstance(inner, RunPython)
+                    self._forwards(inner, app, editor, then, now)
+                    anew = _keeps_keys(inner, editor)
+                    parts += [Part(number, sql, anew=anew and "FOREIGN KEY" in sql, pythons=pythons) for sql in editor.collected_sql]
+                    editor.collected_sql.clear()
             except Exception as error:  # of any operation, that looks for what is not there
                 untold[number] = " ".join(str(error).split()) or type(error).__name__
-            parts += [Part(number, str(sql)) for sql in editor.collected_sql]
-            editor.collected_sql.clear()
+                parts += [Part(number, sql, pythons=pythons) for sql in editor.collected_sql]
+                editor.collected_sql.clear()
             for statement in editor.deferred_sql:
                 deferred.setdefault(id(statement), number)
             if self._backwards:
@@ -188,13 +197,8 @@ class Writer:
         return Written(parts, untold, back)
 
     def _forwards(self, operation: Any, app: str, editor: Any, old: Any, new: Any) -> None:
-        if isinstance(operation, SeparateDatabaseAndState):
-            for inner in operation.database_operations:
-                then = old.clone()
-                inner.state_forwards(app, then)
-                self._forwards(inner, app, editor, old, then)
-                old = then
-        elif any(base.__name__ == "CreateExtension" for base in type(operation).__mro__):  # it would look whether it is there
+        editor.points_elsewhere = False
+        if any(base.__name__ == "CreateExtension" for base in type(operation).__mro__):  # it would look whether it is there
             editor.execute(f"CREATE EXTENSION IF NOT EXISTS {editor.quote_name(operation.name)}")
         elif operation.reduces_to_sql and not isinstance(operation, RunPython):  # never run for its SQL
             operation.database_forwards(app, editor, old, new)
@@ -210,6 +214,31 @@ class Writer:
         except Exception:
             return []
         return [str(sql) for sql in editor.collected_sql]
+
+
+def _steps(operation: Any, app: str, old: Any, new: Any) -> Iterator[Tuple[Any, Any, Any]]:
+    """The operation, or those that it has for the database, each with the states before and after it."""
+    if not isinstance(operation, SeparateDatabaseAndState):
+        yield operation, old, new
+        return
+    for inner in operation.database_operations:
+        then = old.clone()
+        inner.state_forwards(app, then)
+        yield from _steps(inner, app, old, then)
+        old = then
+
+
+def _keeps_keys(operation: Any, editor: Any) -> bool:
+    """The foreign keys that it has just added are those that it has dropped."""
+    if isinstance(operation, RunSQL) or not any("DROP CONSTRAINT" in sql for sql in editor.collected_sql):
+        return False
+    return isinstance(operation, (RenameField, RenameModel)) or not editor.points_elsewhere
+
+
+def _pointed_at(field: Any) -> Optional[Tuple[str, str]]:
+    if not getattr(field, "db_constraint", False):
+        return None
+    return field.target_field.model._meta.db_table, field.target_field.column
 
 
 def _file_of(instance: object) -> bytes:
@@ -235,11 +264,20 @@ def _editor(connection: Any) -> Any:
         def __init__(self) -> None:
             super().__init__(connection, collect_sql=True, atomic=False)
             self.deferred_sql: List[Any] = []
+            self.points_elsewhere = False
+
+        def alter_field(self, model: Any, old_field: Any, new_field: Any, strict: bool = False) -> None:
+            self.points_elsewhere |= _pointed_at(old_field) != _pointed_at(new_field)
+            super().alter_field(model, old_field, new_field, strict)
 
         def execute(self, sql: Any, params: Any = ()) -> None:
             """Django has the driver fill in values for PostgreSQL, which takes a connection."""
             if params is not None and connection.vendor == "postgresql":
-                sql, params = str(sql) % tuple(self._literal(value) for value in params), None
+                if isinstance(params, Mapping):
+                    sql = str(sql) % {name: self._literal(value) for name, value in params.items()}
+                else:
+                    sql = str(sql) % tuple(self._literal(value) for value in params) if params else str(sql).replace("%%", "%")
+                params = None
             super().execute(sql, params)
 
         def _literal(self, value: Any) -> str:

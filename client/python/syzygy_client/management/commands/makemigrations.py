@@ -15,7 +15,8 @@ from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.writer import MigrationWriter
 
 from syzygy_client.lint.options import Invalid, add_shared, complete
-from syzygy_client.lint.project import Failed, Project
+from syzygy_client.lint.program import Failed
+from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import render
 from syzygy_client.lint.source import shown_path
 from syzygy_client.lint.sql import Key
@@ -51,7 +52,7 @@ class Command(base.Command):
             options = complete(
                 self.lint, getattr(settings, "MIGRATION_LINTER_OPTIONS", {}), lambda text: self.stderr.write(f"syzygylint: warning: {text}")
             )
-            report = Project(options, lambda _: None).lint(set(written))
+            report = Project(options).lint(set(written))
         except (Invalid, Failed) as error:
             raise CommandError(f"the migrations are written, and could not be linted: {error}", returncode=2) from None
         if self.verbosity >= 1:

@@ -1,5 +1,6 @@
 """``manage.py syzygylint``: what in a project's migrations breaks code that runs beside them, blocks, rewrites or loses data."""
 
+import gc
 import os
 import sys
 from typing import Any, List
@@ -8,8 +9,10 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from syzygy_client.lint.options import Invalid, add_selection, add_shared, complete
-from syzygy_client.lint.project import Failed, Project
+from syzygy_client.lint.program import Failed
+from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import OUTPUTS, Report, read_baseline, render, write_baseline
+from syzygy_client.lint.selection import choose
 
 
 class Command(BaseCommand):
@@ -37,6 +40,11 @@ class Command(BaseCommand):
             "--write", metavar="DIR", help="Keep the SQL of all migrations in this directory, which must be empty or not there."
         )
 
+    def run_from_argv(self, argv: List[str]) -> None:
+        if hasattr(gc, "freeze"):  # what Django has loaded stays: looking through it for garbage takes as long as linting one migration
+            gc.freeze()
+        super().run_from_argv(argv)
+
     def handle(self, *args: str, **options: Any) -> None:
         try:
             options = complete(options, getattr(settings, "MIGRATION_LINTER_OPTIONS", {}), self._warn)
@@ -62,8 +70,8 @@ class Command(BaseCommand):
         directory = options["write"]
         if directory and os.path.isdir(directory) and os.listdir(directory):
             raise Failed(f"--write {directory}: that directory is not empty; name another")
-        project = Project(options, self._warn)
-        return project.lint(project.choose(options["labels"]), directory)
+        project = Project(options)
+        return project.lint(choose(project.loader, options, self._warn), directory)
 
     def _warn(self, text: str) -> None:
         self.stderr.write(f"syzygylint: warning: {text}")
