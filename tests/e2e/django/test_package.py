@@ -7,6 +7,7 @@ import sys
 import tarfile
 import tempfile
 import unittest
+import zipfile
 from typing import List, Set
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "client", "python")
@@ -66,6 +67,16 @@ class PackageTest(unittest.TestCase):
         for wanted in ("LICENSE", "CHANGELOG.md", "README.md"):
             self.assertIn(wanted, os.listdir(unpacked))
         self.run_python("-m", "unittest", "discover", "-t", ".", "-s", "tests", cwd=unpacked)
+
+    def test_a_release_brings_the_program(self) -> None:
+        release, wheels = os.path.join(self.directory, "release"), os.path.join(self.directory, "wheels")
+        self.run_python(os.path.join(self.source, "for_release.py"), release)
+        self.run_python("-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir", wheels, release)
+        with zipfile.ZipFile(os.path.join(wheels, "syzygy_cli-99-py3-none-any.whl"), "w") as program:
+            program.writestr("syzygy_cli-99.dist-info/METADATA", "Metadata-Version: 2.1\nName: syzygy-cli\nVersion: 99\n")
+            program.writestr("syzygy_cli-99.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n")
+            program.writestr("syzygy_cli-99.dist-info/RECORD", "")
+        self.assertIn("syzygy_cli-99.dist-info", os.listdir(self.install("--no-index", "--find-links", wheels, "syzygy-client")))
 
     def test_it_is_typed(self) -> None:
         types: List[str] = ["-m", "mypy", "--cache-dir", os.path.join(self.directory, "cache")]
