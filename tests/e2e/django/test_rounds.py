@@ -12,6 +12,8 @@ import time
 import unittest
 from typing import Dict, List
 
+import django
+
 from ..support.daemon import Daemon, get_json
 from ..support.pooler import Pooler
 from ..support.postgres import Postgres
@@ -567,6 +569,15 @@ class RoundsTest(unittest.TestCase):
         for goal in ("0001_squashed", "0001_initial", "zero", "0001_squashed"):
             self.ended(shop, [shop.migrate("eu-west", "shop", goal, quorum=0)])
         self.assertEqual(shop.fills(), 1)
+
+    @unittest.skipIf(django.VERSION < (6, 0), "it cannot squash twice")
+    def test_what_was_squashed_twice_since_it_was_applied_is_reverted(self) -> None:
+        shop = self.shop({"0001_initial": INITIAL})
+        self.ended(shop, [shop.migrate("eu-west", quorum=0)])
+        shop.step("0001_inner", INITIAL, more='replaces = [("shop", "0001_initial")]')
+        shop.step("0001_outer", INITIAL, more='replaces = [("shop", "0001_inner")]')
+        self.ended(shop, [shop.migrate("eu-west", "shop", "zero", quorum=0)])
+        self.assertEqual(shop.recorded(), [])
 
     def test_a_lock_that_an_application_holds(self) -> None:
         """It steps back and tries again, so that nobody queues up behind it."""

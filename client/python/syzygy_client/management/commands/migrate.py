@@ -124,8 +124,12 @@ class _Migrate:
 
     def names(self, step: str) -> Tuple[Name, Tuple[Name, ...]]:
         app, _, name = step.partition(".")
-        migration = self.disk.get((app, name))
-        return (app, name), tuple((str(a), str(n)) for a, n in getattr(migration, "replaces", None) or ())
+        return (app, name), self._replaced((app, name))
+
+    def _replaced(self, name: Name) -> Tuple[Name, ...]:
+        """Since Django 6.0 what is squashed may be squashed again, and the innermost ones count."""
+        parts = tuple((str(a), str(n)) for a, n in getattr(self.disk.get(name), "replaces", None) or ())
+        return parts if django.VERSION < (6, 0) else tuple(one for part in parts for one in self._replaced(part) or (part,))
 
     def plan(self) -> Optional[Plan]:
         """What the command would apply now; None: nothing."""
