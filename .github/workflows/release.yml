@@ -73,7 +73,7 @@ jobs:
           (cd dist && sha256sum -- * >SHA256SUMS)
           cp dist/*.whl wheels/
       - name: The Python client
-        run: pipx run build --outdir wheels client/python
+        run: python3 client/python/for_release.py "$RUNNER_TEMP/client" && pipx run build --outdir wheels "$RUNNER_TEMP/client"
       - name: The image, and that of the client alone
         id: images
         run: |
