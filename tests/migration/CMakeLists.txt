@@ -2,6 +2,9 @@ syzygy_test(migration_plan_test LINK syzygy_migration_plan
   SOURCES conditions_test.cpp directory_stages_test.cpp formats_test.cpp hidden_characters_test.cpp json_test.cpp like_statements_test.cpp markers_test.cpp meaning_test.cpp newer_syntax_test.cpp placeholders_test.cpp plan_test.cpp source_test.cpp split_test.cpp sqlite_replay_test.cpp
     stage_test.cpp tool_formats_test.cpp)
 target_link_libraries(migration_plan_test PRIVATE pg_query SQLite::SQLite3)
+if(PG_QUERY_LIBRARY MATCHES "\\.a$")
+  target_sources(migration_plan_test PRIVATE parser_printf_test.cpp)
+endif()
 
 syzygy_test(migration_truth_test WHOLE LABELS servers LINK syzygy_migration_stage syzygy_test_support
   SOURCES postgres_truth_test.cpp)

@@ -4,3 +4,7 @@ syzygy_library(syzygy_migration_sql builtins.cpp clauses.cpp dialect.cpp hidden_
   postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
   postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE pg_query SQLite::SQLite3)
+if(PG_QUERY_LIBRARY MATCHES "\\.a$")
+  target_sources(syzygy_migration_sql PRIVATE parser_printf.cpp)
+  target_link_options(syzygy_migration_sql INTERFACE LINKER:--wrap=appendStringInfo,--undefined=__wrap_appendStringInfo)
+endif()
