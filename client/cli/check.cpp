@@ -184,9 +184,12 @@ std::string render(const Settings& settings, const Verdict& verdict) {
   std::string text;
   for (const Problem& problem : verdict.problems) {
     if (settings.output == "github") {
-      text += "::error " + (problem.file.empty() ? "" : "file=" + for_github(problem.file, true) + ",") +
-              "line=" + problem.line + ",title=" + for_github(problem.reason, true) +
-              "::" + for_github(problem.message, false) + "\n";
+      text +=
+          "::error " +
+          (problem.file.empty() ? ""
+                                : "file=" + for_github(path_in_repository(problem.file, settings.dir), true) + ",") +
+          "line=" + problem.line + ",title=" + for_github(problem.reason, true) +
+          "::" + for_github(problem.message, false) + "\n";
     } else {
       text += problem.message + "\n\n";
     }

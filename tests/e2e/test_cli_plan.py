@@ -268,7 +268,7 @@ class CheckTest(unittest.TestCase):
         done = repository.check("--output", "github")
         self.assertEqual(done.code, 65, done.err)
         self.assertIn(",line=1,title=MERGED_CHANGED::", done.out)
-        self.assertIn("0002_mixed.sql,line=2,title=STAGE_AMBIGUOUS::", done.out)
+        self.assertIn(f"file={os.path.basename(repository.dir)}/0002_mixed.sql,line=2,title=STAGE_AMBIGUOUS::", done.out)
         self.assertIn("0003_fill.sql:1:1 updates rows", done.out)
         answer = json.loads(repository.check("--output", "json").out)
         self.assertEqual([problem["reason"] for problem in answer["problems"]], ["MERGED_CHANGED", "STAGE_AMBIGUOUS"])

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <filesystem>
 #include "base/name.h"
 
 namespace syzygy::cli {
@@ -171,6 +172,18 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
     files.merged.emplace(name, std::move(shown.text));
   }
   return files;
+}
+
+std::string path_in_repository(const std::string& file, const std::string& directory) {
+  namespace fs = std::filesystem;
+  std::error_code failed;
+  const fs::path real = fs::canonical(directory, failed);
+  fs::path top = real;
+  while (top.has_relative_path() && !fs::exists(top / ".git", failed)) top = top.parent_path();
+  const fs::path below = real.lexically_relative(top.has_relative_path() ? top : fs::current_path(failed));
+  const fs::path inside = fs::path(file).lexically_relative(directory);
+  const auto leads_down = [](const fs::path& path) { return !path.empty() && *path.begin() != ".."; };
+  return leads_down(below) && leads_down(inside) ? (below / inside).lexically_normal().string() : file;
 }
 
 }  // namespace syzygy::cli

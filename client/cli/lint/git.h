@@ -22,4 +22,8 @@ struct BranchFiles {
 };
 Result<BranchFiles> branch_files(const std::string& directory, const std::string& base);
 
+// A file of the directory as pipelines look for it: from the top of the work tree (without one, from the current
+// directory), whatever was typed and wherever.
+std::string path_in_repository(const std::string& file, const std::string& directory);
+
 }  // namespace syzygy::cli

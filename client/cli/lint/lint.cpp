@@ -118,28 +118,11 @@ Result<std::map<std::string, Severity>> severities(const Settings& settings) {
   return chosen;
 }
 
-// The work tree that the directory is in, with all links followed; without one, the current directory.
-fs::path repository_of(const fs::path& directory) {
-  std::error_code failed;
-  for (fs::path at = directory; at.has_relative_path(); at = at.parent_path()) {
-    if (fs::exists(at / ".git", failed)) return at;
-  }
-  return fs::current_path(failed);
-}
-
-// Pipelines look for a finding's file from the top of the repository, whatever was typed and wherever.
 void name_by_repository(std::vector<Finding>& findings, const std::string& directory) {
-  const fs::path real = canonical(directory);
-  const fs::path below = real.lexically_relative(repository_of(real));
-  if (below.empty() || *below.begin() == "..") return;  // there is no better name
   std::map<std::string, std::string> names;
   for (Finding& finding : findings) {
     const auto [name, added] = names.try_emplace(finding.file);
-    if (added) {
-      const fs::path inside = fs::path(finding.file).lexically_relative(directory);
-      const bool is_inside = !inside.empty() && *inside.begin() != "..";
-      name->second = is_inside ? (below / inside).lexically_normal().string() : finding.file;
-    }
+    if (added) name->second = path_in_repository(finding.file, directory);
     finding.file = name->second;
   }
 }
