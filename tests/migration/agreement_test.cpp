@@ -76,6 +76,10 @@ std::string random_statement(std::mt19937_64& random) {
                                        "INSERT INTO @ (a) VALUES (1)",
                                        "DELETE FROM @ WHERE # = 1",
                                        "TRUNCATE @",
+                                       "ALTER TABLE @ ADD COLUMN # int UNIQUE",
+                                       "ALTER TABLE @ ADD COLUMN # int CHECK (# > 0)",
+                                       "DROP VIEW IF EXISTS v",
+                                       "DROP POLICY IF EXISTS p ON @",
                                        "ANALYZE @"};
   std::string text = kForms[random() % std::size(kForms)];
   const std::string table = random() % 2 == 0 ? "t" : "u";
@@ -240,7 +244,8 @@ bool is_mended_by_split(std::string_view rule) {
       "add-not-null-column", "default-dropped-at-once", "drop-column",          "set-not-null",
       "new-check",           "new-foreign-key",         "create-index",         "drop-index",
       "check-scan",          "foreign-key-scan",        "unique-scan",          "set-not-null-scan",
-      "validate-at-once",    "volatile-default",        "drop-not-null-column", "rewrite-type"};
+      "validate-at-once",    "volatile-default",        "drop-not-null-column", "rewrite-type",
+      "new-unique"};
   return std::ranges::find(kMended, rule) != std::end(kMended);
 }
 
@@ -285,7 +290,8 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
     }
     if (options.unclear == Stage::kPreDeploy) continue;  // whoever says that is told what it breaks
     for (const Finding& finding : report.findings) {
-      EXPECT_FALSE(is_mended_by_split(finding.rule->id)) << finding.rule->id << ": " << finding.message;
+      EXPECT_FALSE(is_mended_by_split(finding.rule->id) && !finding.ignored_because)
+          << finding.rule->id << ": " << finding.message;
     }
   }
   EXPECT_TRUE(written > rounds() / 10 || testing::Test::HasFailure()) << written;

@@ -16,6 +16,7 @@
 #include "migration/rules/linter.h"
 #include "migration/rules/rule.h"
 #include "migration/schema/types.h"
+#include "migration/sql/builtins.h"
 #include "migration/sql/meaning.h"
 #include "tests/support/postgres.h"
 
@@ -303,6 +304,74 @@ TEST(Claims, NearMissesDoNotScanOrRewrite) {
       EXPECT_FALSE(seen.claim.rewrites);
     }
   }
+}
+
+// Nothing is claimed here: the server is asked whether it reads the table under a lock against writes, and so is lint.
+TEST(Claims, LintTellsAScanWhereTheServerMakesOne) {
+  struct Trial {
+    std::string_view rule, table;
+    std::string before, sql;
+  };
+  const std::string locked = "ALTER TABLE orders ADD a int;";
+  const std::string unproved = "ALTER TABLE orders ADD CONSTRAINT c CHECK (id > 0) NOT VALID";
+  const std::string function = "CREATE FUNCTION f() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';";
+  const std::string keyed = "ALTER TABLE events ADD c bigint;";
+  const std::string attach =
+      "ALTER TABLE events ATTACH PARTITION events_2026 FOR VALUES FROM ('2026-01-01') TO ('2027-01-01')";
+  const std::vector<Trial> trials = {
+      {"work-under-lock", "orders", "",
+       locked + "DO 'BEGIN IF EXISTS (SELECT FROM orders WHERE total < 0) THEN END IF; END'"},
+      {"work-under-lock", "orders", "", locked + "DO 'BEGIN PERFORM FROM pg_class; END'"},
+      {"work-under-lock", "orders", "", locked + "CREATE VIEW v AS TABLE orders; CREATE TABLE n AS TABLE v"},
+      {"work-under-lock", "orders", "", locked + "UPDATE orders SET a = 1 WHERE id = 1 OR id = 2"},
+      {"work-under-lock", "orders", "", locked + "UPDATE orders SET a = 1 WHERE id = 1 OR total = 2"},
+      {"work-under-lock", "orders", "", locked + "ALTER TABLE orders VALIDATE CONSTRAINT orders_total_check"},
+      {"work-under-lock", "orders", unproved, "ALTER TABLE orders VALIDATE CONSTRAINT c, ALTER total SET DEFAULT 1"},
+      {"work-under-lock", "orders", "", "LOCK orders IN SHARE MODE; CREATE TABLE n AS TABLE orders"},
+      {"work-under-lock", "orders", "", "CREATE RULE r AS ON DELETE TO orders DO NOTHING; UPDATE orders SET note = ''"},
+      {"work-under-lock", "orders", "",
+       "CREATE TABLE n AS TABLE orders; ALTER TABLE n ADD FOREIGN KEY (id) REFERENCES orders"},
+      {"set-not-null-scan", "orders", "ALTER TABLE orders ADD CHECK (NOT note IS NULL)",
+       "ALTER TABLE orders ALTER note SET NOT NULL"},
+      {"volatile-default", "orders", function, "ALTER TABLE orders ADD a int DEFAULT f()"},
+      {"volatile-default", "orders", function, "ALTER TABLE orders ADD a int DEFAULT f() + random()"},
+      {"volatile-default", "orders", function + "ALTER FUNCTION f() VOLATILE",
+       "ALTER TABLE orders ADD a int DEFAULT f()"},
+      {"domain-column", "orders", "ALTER DOMAIN positive DROP CONSTRAINT positive_check",
+       "ALTER TABLE orders ADD a positive"},
+      {"create-index", "orders", "CREATE INDEX i ON orders (lower(note))",
+       "CREATE INDEX IF NOT EXISTS i ON orders (lower(note))"},
+      {"create-index", "orders", "ALTER TABLE orders DROP note",
+       "CREATE INDEX IF NOT EXISTS orders_note ON orders (id)"},
+      {"create-index", "events_2025", "CREATE INDEX ON events_2025 (what)", "CREATE INDEX ON events (what)"},
+      {"create-index", "events_2025", "CREATE INDEX ON events_2025 USING hash (what)", "CREATE INDEX ON events (what)"},
+      {"rewrite-type", "events_2025", "", "ALTER TABLE events ALTER what TYPE varchar"},
+      {"rewrite-type", "events_2025", "CREATE INDEX ON events (what)", "ALTER TABLE events ALTER what TYPE varchar"},
+      {"rewrite-type", "events_2025", "ALTER TABLE events_2025 ADD CHECK (what > '')",
+       "ALTER TABLE events ALTER what TYPE varchar"},
+      {"foreign-key-scan", "events_2025", keyed, "ALTER TABLE events ADD FOREIGN KEY (c) REFERENCES orders"},
+      {"foreign-key-scan", "events_2025", keyed + "ALTER TABLE events_2025 ADD FOREIGN KEY (c) REFERENCES orders",
+       "ALTER TABLE events ADD FOREIGN KEY (c) REFERENCES orders"},
+      {"attach-partition", "events_2026", "ALTER TABLE events_2026 ADD CHECK (what > '')", attach},
+      {"attach-partition", "rest", "CREATE TABLE rest PARTITION OF events DEFAULT; DROP TABLE events_2026",
+       "CREATE TABLE events_2026 (LIKE events);" + attach}};
+  for (const Trial& trial : trials) {
+    SCOPED_TRACE(trial.before + "\n" + trial.sql);
+    const Copy copy;
+    if (!trial.before.empty()) server().sql(copy.name(), trial.before);
+    const Example example{.sql = trial.sql, .before = trial.before};
+    const Seen seen = watch(copy.name(), example, {.table = trial.table});
+    EXPECT_EQ(seen.refused, "");
+    EXPECT_EQ(is_told(*find_rule(trial.rule), example), seen.claim.scans && seen.claim.lock >= LockMode::kShare);
+  }
+}
+
+TEST(Claims, NamesAreQuotedWhereTheServerWantsIt) {
+  pqxx::connection connection(server().url(tables()));
+  pqxx::nontransaction session(connection);
+  const auto words = session.exec("SELECT word FROM pg_get_keywords() WHERE catcode IN ('R', 'T')");
+  EXPECT_GT(words.size(), 90);
+  for (const auto& row : words) EXPECT_TRUE(is_reserved_word(row[0].c_str())) << row[0].c_str();
 }
 
 // What examples cannot hold, since older servers refuse it; ./dev check claims runs this on the newest.

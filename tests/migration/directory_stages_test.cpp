@@ -184,6 +184,8 @@ TEST(DirectoryStages, ANewColumnHasToTakeTheNullOfOldCode) {
 TEST(DirectoryStages, RowSecurityThatWasOffIsNotGivenBack) {
   const char* change = "ALTER TABLE t DISABLE ROW LEVEL SECURITY; ALTER TABLE t ENABLE ROW LEVEL SECURITY";
   expect({{kT, change, "post"}, {"CREATE TABLE t (); ALTER TABLE t ENABLE ROW LEVEL SECURITY", change, "pre"}});
+  const char* forced = "ALTER TABLE t NO FORCE ROW LEVEL SECURITY; ALTER TABLE t FORCE ROW LEVEL SECURITY";
+  expect({{kT, forced, "post"}, {"CREATE TABLE t (); ALTER TABLE t FORCE ROW LEVEL SECURITY", forced, "pre"}});
 }
 
 TEST(DirectoryStages, AColumnMayBeInherited) {
@@ -285,6 +287,109 @@ TEST(DirectoryStages, RightsAreTakenWithWhatTheyAreTo) {
   expect({{"SELECT 1", closed, "pre"}, {f, closed, "asks"}, {f, "REVOKE ALL ON FUNCTION f() FROM PUBLIC", "post"}});
 }
 
+TEST(DirectoryStages, ARevokeThatIsRepeatedTakesNothing) {
+  const std::string closed =
+      "CREATE OR REPLACE FUNCTION f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION f() FROM PUBLIC;";
+  const auto after = [&](const char* more) { return stage_of({(closed + more).c_str(), closed.c_str(), ""}); };
+  EXPECT_EQ(after("GRANT EXECUTE ON FUNCTION f() TO r"), "pre");
+  EXPECT_EQ(after("GRANT EXECUTE ON FUNCTION f TO PUBLIC"), "asks");
+  EXPECT_EQ(after("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO PUBLIC"), "asks");
+  EXPECT_EQ(after("DROP FUNCTION f; CREATE FUNCTION f() RETURNS int RETURN 1"), "asks");
+  EXPECT_EQ(after("CALL anything()"), "asks");
+  expect({{kT, "CREATE TABLE u (id serial); REVOKE ALL ON SEQUENCE u_id_seq FROM r", "pre"}});
+}
+
+TEST(DirectoryStages, AListOfValuesGrowsAsAnEnumDoes) {
+  const char* list = "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)";
+  expect({{list, "INSERT INTO t VALUES (2), (3) ON CONFLICT DO NOTHING", "pre"},
+          {list, "INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET id = 2", "asks"},
+          {list, "INSERT INTO t SELECT id FROM u", "asks"},
+          {list, "INSERT INTO t VALUES ((SELECT max(id) FROM u))", "asks"},
+          {kT, "INSERT INTO t VALUES (2); INSERT INTO t VALUES (3)", "asks"}});
+}
+
+TEST(DirectoryStages, ADropThatOnlyLetsTheFileRunTwice) {
+  const char* view = "DROP VIEW IF EXISTS v; CREATE VIEW v AS SELECT a FROM t";
+  const char* policy = "DROP POLICY IF EXISTS p ON t; CREATE POLICY p ON t USING (a > '')";
+  expect(
+      {{kT, view, "pre"},
+       {"SELECT 1", view, "asks"},
+       {"CREATE TABLE IF NOT EXISTS t (a text)", view, "asks"},
+       {"CREATE TABLE t (a text); CALL anything()", view, "asks"},
+       {"CREATE TABLE t (a text); CREATE VIEW v AS SELECT 1 AS b", view, "asks"},
+       {"CREATE TABLE t (a text); CREATE POLICY p ON u USING (true)", policy, "pre"},
+       {"CREATE TABLE t (a text); CREATE POLICY p ON t AS RESTRICTIVE USING (true)", policy, "asks"},
+       {"CREATE TABLE u (a text); CREATE POLICY p ON u USING (true); ALTER TABLE u RENAME TO t", policy, "asks"},
+       {kT, "DROP INDEX IF EXISTS i; CREATE INDEX i ON t (a)", "pre"},
+       {kT, "DROP INDEX IF EXISTS i; CREATE UNIQUE INDEX i ON t (a)", "post"},
+       {kT, "DROP TABLE IF EXISTS u; CREATE TABLE u (t int REFERENCES t)", "asks"},
+       {kT, "ALTER TABLE t ADD c int; ALTER TABLE t DROP CONSTRAINT IF EXISTS k, ADD CONSTRAINT k UNIQUE (c)", "pre"}});
+}
+
+TEST(DirectoryStages, ARepeatableMayHaveMadeItWithAnotherText) {
+  std::vector<Migration> all(2);
+  all[0].id = StepId{"1"};
+  all[0].up.text = kT;
+  all[1].id = StepId{"R__v@5d41402abc4b"};
+  all[1].up.text = "DROP VIEW IF EXISTS v; CREATE VIEW v AS SELECT a FROM t";
+  all[1].repeatable = true;
+  for (Migration& one : all) one.up.content = sha256_hex(one.up.text);
+  PlanRequest request;
+  request.target = TargetName{"t"};
+  const auto plan = make_plan(all, {}, request);
+  ASSERT_TRUE(plan) << plan.error().message;
+  EXPECT_TRUE(plan->steps.back().decision.question);
+}
+
+TEST(DirectoryStages, AViewIsKnownByItsColumns) {
+  const char* before = "CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM t";
+  expect({{before, "DROP MATERIALIZED VIEW v; CREATE MATERIALIZED VIEW v AS SELECT count(*), max(a) FROM t", "pre"},
+          {before, "DROP MATERIALIZED VIEW v; CREATE MATERIALIZED VIEW v AS SELECT max(a) FROM t", "asks"},
+          {before, "DROP MATERIALIZED VIEW v; CREATE MATERIALIZED VIEW v AS SELECT count(*) WITH NO DATA", "asks"},
+          {"CREATE VIEW v AS SELECT 1 AS a; ALTER VIEW v RENAME a TO b", "DROP VIEW v; CREATE VIEW v AS SELECT 1 AS a",
+           "asks"}});
+}
+
+TEST(DirectoryStages, AnIndexGoesWithItsTableOrColumn) {
+  const auto after = [](const std::string& more) {
+    const std::string before =
+        "CREATE TABLE t (a int, b int, c int, d int); CREATE UNIQUE INDEX i ON t (a) INCLUDE (b) WHERE c > 0;" + more;
+    return stage_of({before.c_str(), "CREATE UNIQUE INDEX IF NOT EXISTS i ON u (a)", ""});
+  };
+  for (const char* stays :
+       {"ALTER TABLE t DROP d", "ALTER TABLE t RENAME a TO e; ALTER TABLE t ADD a int; ALTER TABLE t DROP a"}) {
+    EXPECT_EQ(after(stays), "pre") << stays;
+  }
+  for (const char* goes :
+       {"ALTER TABLE t DROP a", "ALTER TABLE t DROP b", "ALTER TABLE t RENAME c TO e; ALTER TABLE t DROP e",
+        "ALTER TABLE t RENAME TO w; DROP TABLE w", "ALTER TABLE t SET SCHEMA s",
+        "ALTER TABLE t ADD UNIQUE USING INDEX i; ALTER TABLE t DROP CONSTRAINT i"}) {
+    EXPECT_EQ(after(goes), "post") << goes;
+  }
+}
+
+TEST(DirectoryStages, ACheckIsFollowedThroughNamesAndDomains) {
+  const char* domain = "CREATE DOMAIN d int CHECK (VALUE > 5)";
+  const char* renamed = "CREATE TABLE t (a int CONSTRAINT c CHECK (a > 5)); ALTER TABLE t RENAME a TO b";
+  expect({{domain, "ALTER DOMAIN d DROP CONSTRAINT d_check; ALTER DOMAIN d ADD CHECK (VALUE > 0)", "pre"},
+          {domain, "ALTER DOMAIN d DROP CONSTRAINT d_check; ALTER DOMAIN d ADD CHECK (VALUE > 9)", "post"},
+          {renamed, "ALTER TABLE t DROP CONSTRAINT c, ADD CHECK (b > 0)", "pre"},
+          {renamed, "ALTER TABLE t RENAME b TO d; ALTER TABLE t DROP CONSTRAINT c, ADD CHECK (d > 5)", "post"},
+          {renamed, "ALTER TABLE t DROP CONSTRAINT c, ADD CONSTRAINT other CHECK (f(b))", "asks"}});
+}
+
+TEST(DirectoryStages, WhatOldCodeLeavesInANewColumn) {
+  expect({{kT, "ALTER TABLE t ADD c int DEFAULT 1; ALTER TABLE t ADD CHECK (c > 0)", "pre"},
+          {kT, "ALTER TABLE t ADD c int DEFAULT 0; ALTER TABLE t ADD CHECK (c > 0) NOT VALID", "asks"},
+          {kT, "ALTER TABLE t ADD c int DEFAULT 0; UPDATE t SET c = 1; ALTER TABLE t ADD CHECK (c > 0)", "asks"},
+          {kT, "ALTER TABLE t ADD c int GENERATED ALWAYS AS (n) STORED, ADD CHECK (c > 0)", "asks"},
+          {kT, "ALTER TABLE t ADD c int, ADD CHECK (c IS NULL OR c > n)", "pre"},
+          {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (lower(c))", "pre"},
+          {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (a) WHERE c IS NOT NULL", "pre"},
+          {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (a) WHERE c IS NULL", "asks"},
+          {kT, "ALTER TABLE t ADD c text UNIQUE; ALTER TABLE t ALTER c SET DEFAULT ''", "asks"}});
+}
+
 // Two files of one release: between them the function would be open to everybody for the time of the deployment.
 TEST(DirectoryStages, APlanDoesNotPartRightsFromWhatTheyAreTo) {
   const auto reason = [](const std::string& second, std::optional<Stage> stage = std::nullopt) {
@@ -314,7 +419,7 @@ TEST(DirectoryStages, WhatShipsInOneRelease) {
   const auto ships = [](const char* first, const char* second) {
     std::vector<Migration> all;
     for (const char* text :
-         {"CREATE TABLE t (id int PRIMARY KEY, a text, b text); CREATE INDEX i ON t (a)", first, second}) {
+         {"CREATE TABLE t (id int PRIMARY KEY, a text, b text, m mood); CREATE INDEX i ON t (a)", first, second}) {
       Migration& migration = all.emplace_back();
       migration.id = StepId{std::to_string(all.size())};
       migration.up.text = text;
@@ -354,6 +459,28 @@ TEST(DirectoryStages, WhatShipsInOneRelease) {
   EXPECT_FALSE(ships("ALTER TABLE t RENAME b TO c", "CREATE INDEX j ON t (a) INCLUDE (c)"));
   EXPECT_FALSE(ships("ALTER TABLE t RENAME b TO c", "ALTER TABLE t ADD d int, ADD UNIQUE (d) INCLUDE (c)"));
   EXPECT_FALSE(ships("ALTER TABLE t RENAME b TO c", "ALTER TABLE t ADD d text CHECK (d > c)"));
+  EXPECT_FALSE(ships("REVOKE UPDATE ON t FROM x", "ALTER TABLE t ADD c int"));
+  EXPECT_FALSE(ships("DROP TABLE t", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO x"));
+  EXPECT_FALSE(ships("REVOKE SELECT ON s.u FROM x", "GRANT USAGE ON SCHEMA s TO x"));
+  EXPECT_TRUE(ships("REVOKE SELECT ON s.u FROM x", "GRANT USAGE ON SCHEMA s TO y"));
+  EXPECT_FALSE(ships("ALTER FUNCTION f() SECURITY DEFINER", "REVOKE ALL ON FUNCTION f() FROM PUBLIC"));
+  EXPECT_FALSE(ships("ALTER TYPE mood RENAME VALUE 'a' TO 'b'", "ALTER TABLE t ALTER m SET DEFAULT 'b'"));
+  EXPECT_FALSE(ships("DROP TYPE u", "CREATE TABLE u ()"));
+  EXPECT_FALSE(ships("DROP FUNCTION f", "CREATE EXTENSION e"));
+  EXPECT_FALSE(ships("DROP SCHEMA s", "CREATE SCHEMA s"));
+  for (const char* of_b :
+       {"ALTER TABLE t ADD c text; UPDATE t SET c = b", "CREATE VIEW v AS SELECT 1 FROM t JOIN u USING (b)",
+        "CREATE POLICY p ON t USING (b > '')", "CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT b FROM t'"}) {
+    EXPECT_TRUE(ships("ALTER TABLE t DROP a", of_b)) << of_b;
+    EXPECT_FALSE(ships("ALTER TABLE t DROP b; ALTER TABLE t RENAME a TO b", of_b)) << of_b;
+  }
+  for (const char* of_none : {"COMMENT ON TABLE t IS ''", "CREATE EXTENSION e", "CREATE SCHEMA s"}) {
+    EXPECT_TRUE(ships("ALTER TABLE t DROP a", of_none)) << of_none;
+  }
+  for (const char* of_all : {"CREATE VIEW v AS TABLE t", "CREATE VIEW v AS SELECT to_jsonb(x) FROM t x",
+                             "CREATE VIEW v AS SELECT 1 FROM t NATURAL JOIN u"}) {
+    EXPECT_FALSE(ships("ALTER TABLE t DROP a", of_all)) << of_all;
+  }
 }
 
 }  // namespace

@@ -101,7 +101,7 @@ TEST(PostgresMeaning, NamesWhatItActsOn) {
       {"CREATE TEMP TABLE t (a int)", "neutral: creates a temporary table"},
       {"CREATE EXTENSION IF NOT EXISTS \"uuid-ossp\"", "pre: creates extension uuid-ossp"},
       {"CREATE UNIQUE INDEX CONCURRENTLY i ON s.t (lower(a))",
-       "post: creates index s.i, a new UNIQUE constraint on table s.t, which is in use [on table s.t]"},
+       "post: creates index s.i, a new UNIQUE constraint on table s.t, which is in use [on table s.t] [btree]"},
       {"CREATE SCHEMA s CREATE TABLE t (a int) CREATE VIEW v AS SELECT 1",
        "pre: creates schema s | pre: creates table s.t | pre: creates view s.v"},
       {"CREATE OR REPLACE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION f()",

@@ -14,6 +14,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
+#include "migration/rules/words.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "tests/migration/temporary_directory.h"
@@ -101,6 +102,53 @@ Migration migration_of(const std::string& text) {
   return migration;
 }
 
+// The halves one behind the other, or why there are none.
+std::string split_of(const std::string& before, const std::string& text) {
+  Schema schema;
+  replay(Dialect::kPostgres,
+         split_statements(Dialect::kPostgres, "CREATE TABLE t (a int, b int NOT NULL);" + before, ""), schema);
+  const auto split = split_migration(migration_of(text), schema, {});
+  if (!split) return split.error().message;
+  std::string all = split->why_not;
+  for (const SplitPart& part : split->parts) all += part.up;
+  return all;
+}
+
+TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
+  const std::string more = "; ALTER TABLE u ADD c int";
+  EXPECT_THAT(split_of("", "CREATE TABLE z (a int); INSERT INTO z SELECT a FROM t; DROP TABLE t" + more),
+              HasSubstr("would copy table t"));
+  EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT * FROM t; ALTER TABLE t DROP a"),
+              HasSubstr("would copy column a"));
+  EXPECT_THAT(split_of("", "SELECT set_config('a.b', '', false), nextval('q'); DROP TABLE t" + more),
+              HasSubstr("must move only once"));
+  const std::string view = "CREATE VIEW v AS SELECT a FROM t";
+  EXPECT_THAT(split_of(view, "DROP VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
+              HasSubstr("the view would be missing"));
+  EXPECT_THAT(split_of("CREATE TYPE e AS ENUM ('a'); ALTER TABLE t ADD k e",
+                       "ALTER TYPE e RENAME TO f; CREATE TYPE e AS ENUM ('a', 'b'); ALTER TABLE t ALTER k TYPE e USING "
+                       "k::text::e; DROP TYPE f"),
+              HasSubstr("would still need that type"));
+  EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b DROP NOT NULL; ALTER TABLE t ALTER b SET NOT NULL"),
+              HasSubstr("leave out both"));
+  EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b SET NOT NULL"), HasSubstr("none has a safer form"));
+}
+
+TEST(Split, WritesNothingThatAPartitionedTableRefuses) {
+  const std::string parted = "CREATE TABLE p (a int) PARTITION BY LIST (a); CREATE INDEX i ON p (a)";
+  EXPECT_THAT(split_of(parted, "DROP INDEX i"), HasSubstr("none has a safer form"));
+  EXPECT_THAT(split_of(parted, "ALTER TABLE p ADD b int DEFAULT 1 REFERENCES t"),
+              HasSubstr("the key to each partition"));
+}
+
+TEST(Split, TheConstraintsOfANewColumnKeepWhatTheySay) {
+  const std::string unique = split_of("", "ALTER TABLE t ADD c int CONSTRAINT k UNIQUE INITIALLY DEFERRED");
+  EXPECT_THAT(unique, HasSubstr("ADD COLUMN c int;\n-- syzygy:ignore new-unique because"));
+  EXPECT_THAT(unique, HasSubstr("USING INDEX k DEFERRABLE INITIALLY DEFERRED"));
+  EXPECT_THAT(split_of("", "ALTER TABLE t ADD c int DEFAULT 1 REFERENCES u DEFERRABLE"),
+              HasSubstr("DEFERRABLE NOT VALID"));
+}
+
 // As PostgreSQL 15 names them.
 TEST(Deparse, AnIndexWithoutANameGetsTheServersOne) {
   const auto name = [](const std::string& rest) {
@@ -126,11 +174,11 @@ TEST(Deparse, TheServersNamesAreCutAsItCutsThem) {
 }
 
 TEST(Deparse, NamesThatNeedQuotesGetThem) {
-  EXPECT_EQ(as_sql_name("users"), "users");
-  EXPECT_EQ(as_sql_name("user"), "\"user\"");
-  EXPECT_EQ(as_sql_name("Users"), "\"Users\"");
-  EXPECT_EQ(as_sql_name("a\"b"), "\"a\"\"b\"");
-  EXPECT_EQ(as_sql_name("s", "order"), "s.\"order\"");
+  EXPECT_EQ(sql_name("users"), "users");
+  EXPECT_EQ(sql_name("user"), "\"user\"");
+  EXPECT_EQ(sql_name("Users"), "\"Users\"");
+  EXPECT_EQ(sql_name("a\"b"), "\"a\"\"b\"");
+  EXPECT_EQ(sql_name({ObjectKind::kTable, "s", "order"}), "s.\"order\"");
   EXPECT_EQ(as_sql_text("it's"), "'it''s'");
 }
 

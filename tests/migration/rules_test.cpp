@@ -66,6 +66,21 @@ std::set<std::string> lint_text(std::string_view sql, const LintOptions& options
   return ids(lint_example({.sql = sql}, options));
 }
 
+TEST(Rules, AdviseWhatMeansTheSame) {
+  const auto advice = [](const char* sql, const char* before = "") {
+    std::string all;
+    for (const Finding& finding : lint_example({.sql = sql, .before = before}, {}).findings) all += finding.safe;
+    return all;
+  };
+  EXPECT_THAT(advice(R"(ALTER TABLE "user" ALTER "order" SET NOT NULL)"),
+              HasSubstr(R"("user" ALTER COLUMN "order" SET)"));
+  EXPECT_THAT(advice("ALTER TABLE t ADD UNIQUE NULLS NOT DISTINCT (a) INCLUDE (b) DEFERRABLE"),
+              testing::AllOf(HasSubstr("(a) INCLUDE (b) NULLS NOT DISTINCT;"), HasSubstr(" DEFERRABLE;")));
+  EXPECT_THAT(advice("ALTER TABLE t ADD UNIQUE (a, b WITHOUT OVERLAPS)"), HasSubstr("cannot build"));
+  EXPECT_THAT(advice("ALTER TABLE events DETACH PARTITION events_2025", "CREATE TABLE d PARTITION OF events DEFAULT"),
+              HasSubstr("DETACH PARTITION events_2025;"));
+}
+
 TEST(Rules, KnowTheSameInOtherWords) {
   const auto told = [](const char* rule, const char* before, const std::string& sql) {
     return ids(lint_example({.sql = "-- syzygy:stage pre_deploy\n" + sql, .before = before})).contains(rule);
@@ -82,6 +97,13 @@ TEST(Rules, KnowTheSameInOtherWords) {
   EXPECT_TRUE(told("delete-everything", "", "WITH d AS (DELETE FROM t RETURNING 1) SELECT 1"));
   EXPECT_TRUE(told("attach-partition", "",
                    "CREATE TABLE p (a int) PARTITION BY LIST (a); ALTER TABLE p ATTACH PARTITION t FOR VALUES IN (1)"));
+  const std::string outside = "-- syzygy:no-transaction\n";
+  const std::string zoned = " timezone = 'UTC'; COMMIT; ALTER TABLE orders ALTER placed_at TYPE timestamptz";
+  EXPECT_TRUE(told("rewrite-type", "", outside + "BEGIN; SET LOCAL" + zoned));
+  EXPECT_FALSE(told("rewrite-type", "", outside + "BEGIN; SET" + zoned));
+  EXPECT_FALSE(told("rewrite-type", "CREATE TABLE t (a text)", "ALTER TABLE t ALTER a TYPE public.citext"));
+  EXPECT_FALSE(told("not-understood", "", "ALTER TABLE t ADD a text STORAGE EXTERNAL"));
+  EXPECT_TRUE(told("work-under-lock", "", outside + "ALTER TABLE t VALIDATE CONSTRAINT c, ADD a int"));
   const std::string locked = "ALTER TABLE orders ADD a int; CREATE TABLE n (a int);";
   EXPECT_TRUE(told("work-under-lock", "", locked + "INSERT INTO orders (id) SELECT -id FROM orders"));
   EXPECT_TRUE(told("work-under-lock", "", locked + "UPDATE n SET a = total FROM orders"));
@@ -183,7 +205,7 @@ TEST(Rules, SafeFormsKeepTheClause) {
   EXPECT_EQ(safe_of("CREATE UNIQUE INDEX IF NOT EXISTS i ON orders USING btree (lower(note) DESC) INCLUDE (id) "
                     "WHERE note > ''",
                     "create-index"),
-            "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON orders USING btree "
+            "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY i ON orders USING btree "
             "(lower(note) DESC) INCLUDE (id) WHERE note > '';");
   EXPECT_EQ(safe_of("CREATE /* INDEX */ INDEX ON orders (note)", "create-index"),
             "-- syzygy:no-transaction\nCREATE /* INDEX */ INDEX CONCURRENTLY ON orders (note);");

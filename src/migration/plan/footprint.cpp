@@ -28,6 +28,8 @@ enum Aspect : char {
 constexpr std::string_view kAnyIndex = "x";  // whose indexes and views a DROP does not say
 constexpr std::string_view kAnyView = "y";
 constexpr std::string_view kFirstRights = "z";  // with which things are created
+constexpr std::string_view kFreeNames = "w";    // of routines and types, which an extension may bring
+constexpr std::size_t kColumnMarksMax = 4'096;  // of one statement; beyond, it needs its relations as a whole
 
 bool is_routine_or_type(ObjectKind kind) {
   return kind == ObjectKind::kType || kind == ObjectKind::kDomain || kind == ObjectKind::kFunction;
@@ -76,11 +78,16 @@ class Tracks {
 
   Footprint footprint;
 
-  void follow(const Meaning& meaning) {
-    bool reads = false;  // a query, or code: every relation that it names
+  // `text`: of a statement of PostgreSQL; else empty.
+  void follow(const Meaning& meaning, std::string_view text) {
+    // A query, or code: every relation that it names.
+    const bool reads = !std::ranges::all_of(meaning.actions, is_structural);
+    named_.reset();
+    if (reads && !text.empty() && meaning.actions.front().kind != ActionKind::kInsert) named_ = columns_named_by(text);
+    if (named_ && named_->size() * meaning.names.size() > kColumnMarksMax) named_.reset();
+    for (const Action& action : meaning.actions) follow(action);
     for (const Action& action : meaning.actions) {
-      follow(action);
-      reads = reads || !is_structural(action);
+      if (action.note == kReadsInBody) need(kRows, action.object);  // now, not when a routine is called
     }
     for (const ObjectName& name : meaning.names) {
       if (is_routine_or_type(name.kind)) {
@@ -92,7 +99,8 @@ class Tracks {
   }
 
   void need_all(const ObjectName& name) {
-    for (const Aspect aspect : {kItself, kShape, kRows, kTriggers, kLaxer}) need(aspect, name);
+    for (const Aspect aspect : {kItself, kRows, kTriggers, kLaxer}) need(aspect, name);
+    need_named(name);
   }
   void need(Aspect aspect, const ObjectName& of, std::string_view detail = {}) {
     mark(footprint.needs, aspect, of, detail);
@@ -124,7 +132,7 @@ class Tracks {
       case ActionKind::kRestrict:
         return true;
       default:
-        return action.note == kCommentsColumn;
+        return action.note == kCommentsColumn || action.note == kReadsInBody;
     }
   }
 
@@ -149,9 +157,30 @@ class Tracks {
       if (column.empty()) {
         need(kShape, table);
       } else {
-        need(kColumn, table, column);
+        need_column(table, column);
       }
     }
+  }
+
+  // With the values of its type; that of a partition is its table's.
+  void need_column(const ObjectName& table, const std::string& column) {
+    need(kColumn, table, column);
+    if (const KnownTable* known = before_.table(table)) need(kColumn, known->parent, column);
+    if (const KnownColumn* known = before_.column(table, column)) need(kOther, type_named(known->type));
+  }
+
+  // What the statement at hand looks at.
+  void need_named(const ObjectName& table) {
+    if (!named_) return need(kShape, table);
+    for (const std::string& column : *named_) need_column(table, column);
+  }
+
+  // New rows have values of the table's types, and refer to rows of others.
+  void need_for_rows(const ObjectName& table) {
+    const KnownTable* known = before_.table(table);
+    if (known == nullptr || !seen_.insert('r' + key_of(table)).second) return;
+    for (const auto& [name, column] : known->columns) need(kOther, type_named(column.type));
+    for (const auto& [name, constraint] : known->constraints) need(kRows, constraint.other);
   }
 
   // The columns of INCLUDE, of a right, of a new column's CHECK.
@@ -166,8 +195,18 @@ class Tracks {
 
   void follow(const Action& action) {
     if (action.temporary) return;
-    if (footprint.opaque.empty()) footprint.opaque = why_opaque(action);
     const ObjectName& object = action.object;
+    if (std::string why = why_opaque(action); !why.empty()) {
+      const bool provides = action.kind == ActionKind::kCreate && object.kind != ObjectKind::kOther;
+      if (footprint.opaque.empty() || (footprint.only_provides && !provides)) footprint.opaque = std::move(why);
+      footprint.only_provides = footprint.only_provides && provides;
+      if (object.kind == ObjectKind::kExtension) mark_any(footprint.needs, kFreeNames);
+    }
+    if (action.note == kReadsInBody) {
+      need(kItself, object);
+      for (const std::string& word : action.columns) need(kColumn, object, word);
+      return;
+    }
     if (action.note == kDefaultPrivileges) return mark_any(footprint.changes, kFirstRights);
     if (action.note == kCommentsColumn) {
       need(kItself, action.other);
@@ -179,6 +218,8 @@ class Tracks {
     }
     if (is_routine_or_type(object.kind)) {
       need(kOther, object);
+      if (object.kind != ObjectKind::kFunction) need(kItself, object);  // a table's rows are a type of its name
+      if (takes_away(action)) mark_any(footprint.changes, kFreeNames);
       if (changes_object(action.kind)) change(kOther, object);
       if (action.kind == ActionKind::kRename && action.part.empty()) {
         change(kOther, {object.kind, object.schema, action.new_name});
@@ -192,7 +233,7 @@ class Tracks {
         change(kRights, action.on);
         need_parts(action.on, action);
       } else {
-        need(kShape, action.on);
+        need_named(action.on);
         change(kTriggers, action.on);
       }
       return;
@@ -226,6 +267,8 @@ class Tracks {
       case ActionKind::kAddColumn:
         change_column(object, action.part);
         need_parts(object, action);
+        for (const Action& part : action.parts)
+          change(kPart, object, part.part.empty() ? servers_name(part) : part.part);
         if (action.generated) need(kShape, object);
         if (!action.other.name.empty()) refer(action.other);
         if (action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey) {
@@ -234,6 +277,7 @@ class Tracks {
         return;
       case ActionKind::kDropColumn:
         change_column(object, action.part);
+        free_constraints(object, action.part);
         take(object);
         if (action.cascade) change(kItself, object);
         return;
@@ -248,7 +292,7 @@ class Tracks {
       case ActionKind::kDropNotNull:
       case ActionKind::kSetDefault:
       case ActionKind::kDropDefault:
-        need(kColumn, object, action.part);
+        need_column(object, action.part);
         change(kStrict, object, action.part);
         if (action.kind == ActionKind::kDropNotNull) change(kLaxer, object);
         return;
@@ -274,6 +318,7 @@ class Tracks {
       case ActionKind::kUpdate:
       case ActionKind::kDelete:
         need_all(object);
+        if (action.kind == ActionKind::kInsert) need_for_rows(object);
         return change(kRows, object);
       case ActionKind::kGrant:
       case ActionKind::kRestrict:
@@ -300,11 +345,23 @@ class Tracks {
     change(kShape, table);
   }
 
+  void free_constraints(const ObjectName& table, const std::string& column) {
+    const KnownTable* known = before_.table(table);
+    const auto* const names = known != nullptr ? look_up(known->on_column, column) : nullptr;
+    if (names == nullptr) return;
+    for (const std::string& name : *names) change(kPart, table, name);
+  }
+
   // Its indexes go with it, and a view that reads it would keep it.
   void take(const ObjectName& object) {
     mark_any(footprint.needs, kAnyIndex);
     mark_any(footprint.needs, kAnyView);
     need(kReaders, object);
+  }
+
+  [[nodiscard]] const KnownIndex* last_index(const ObjectName& name) const {
+    const KnownIndex* index = before_.index(name);
+    return index != nullptr ? index : before_.former_index(name);
   }
 
   void create(const Action& action) {
@@ -316,14 +373,18 @@ class Tracks {
       columns.insert(columns.end(), action.computed_from.begin(), action.computed_from.end());
       need_columns(action.on, columns);
       need_parts(action.on, action);
-      if (const KnownIndex* old = before_.index(action.object)) {  // its name is free when its table or column is gone
+      if (const KnownIndex* old = last_index(action.object)) {  // its name is free when its table or column is gone
         need(kItself, old->table);
+        need(kPart, old->table, action.object.name);  // or its constraint
         need_columns(old->table, old->columns);
+        for (const std::string& column : old->computed_from) need(kColumn, old->table, column);
+        for (const std::string& column : old->included) need(kColumn, old->table, column);
       }
       change(kPart, action.on, action.object.name);
       if (action.constraint == ConstraintKind::kUnique) change(kKeys, action.on);
       return;
     }
+    need(kOther, action.object);       // its rows are a type of its name
     if (!action.other.name.empty()) {  // LIKE, INHERITS, PARTITION OF
       need(kItself, action.other);
       need(kShape, action.other);
@@ -337,7 +398,7 @@ class Tracks {
     const ObjectName& object = action.object;
     change(kItself, object);
     if (object.kind == ObjectKind::kIndex) {
-      const KnownIndex* index = before_.index(object);
+      const KnownIndex* index = last_index(object);
       if (index == nullptr) return mark_any(footprint.changes, kAnyIndex);
       need(kItself, index->table);
       need_columns(index->table, index->columns);
@@ -355,10 +416,12 @@ class Tracks {
 
   const Schema& before_;
   std::unordered_set<std::string> seen_;
+  std::optional<std::vector<std::string>> named_;  // columns_named_by() the statement at hand
 };
 
 std::string why(const std::string& what, const ObjectName& shown) {
   if (what == kFirstRights) return "one sets the default privileges of what the other creates";
+  if (what == kFreeNames) return "the extension may bring a routine or type of a name that the other one frees";
   if (what == kAnyIndex) return "the later one also drops the indexes of what it drops";
   if (what == kAnyView || what.front() == kReaders) return "the later one may need that the view is gone";
   return "both name " + describe(shown);
@@ -370,7 +433,8 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
                        const Schema& before) {
   Tracks tracks(before);
   for (std::size_t i = 0; i < meanings.size(); ++i) {
-    tracks.follow(meanings[i]);
+    const bool has_text = dialect == Dialect::kPostgres && i < statements.size();
+    tracks.follow(meanings[i], has_text ? statements[i].text : std::string_view());
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
     // Its statements are read from tokens, not from a tree: any word may be a table's name.
     const ActionKind kind = meanings[i].actions.front().kind;
@@ -430,13 +494,13 @@ std::optional<Footprints::Tie> Footprints::find(const Footprint& footprint) cons
   for (const auto& mark : footprint.needs) consider(changes_, mark);
   for (const auto& mark : footprint.changes) {
     consider(needs_, mark);
-    if (mark.what.front() != kShape) consider(changes_, mark);
+    if (mark.what.front() != kShape && mark.what != kFreeNames) consider(changes_, mark);
   }
   if (opaque_ && (!best || opaque_->first.order < best->order)) {
     best = opaque_->first;
     reason = "the earlier one " + opaque_->second;
   }
-  if (!footprint.opaque.empty() && first_ && (!best || first_->order < best->order)) {
+  if (!footprint.only_provides && first_ && (!best || first_->order < best->order)) {
     best = first_;
     reason = "the later one " + footprint.opaque;
   }

@@ -26,7 +26,8 @@ struct Footprint {
     std::string schema;  // empty: may be any
     ObjectName shown;
   };
-  std::string opaque;  // why it cannot be told what it touches; empty: it can
+  std::string opaque;         // why it cannot be told what it touches; empty: it can
+  bool only_provides = true;  // that is a new schema, role or extension: later ones may need it, and it needs none
   std::vector<Mark> needs;
   std::vector<Mark> changes;
 };

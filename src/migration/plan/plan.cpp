@@ -330,6 +330,7 @@ class Planner {
     }
     // Stopped meanwhile: make() says why there is no plan. Or a baseline that stands for what is there: nobody asks.
     if (meanings.size() != read.statements.size()) return {};
+    if (migration.repeatable) schema_.assume_anything();  // what it made when it had another text
     const auto said =
         judge(meanings, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
     return decide_stage(migration, migration.up, read.statements, meanings, said, request_.stages, read.times);
@@ -508,8 +509,11 @@ class Planner {
         const ObjectName& its = action.on.kind == ObjectKind::kNone ? action.object : action.on;
         const char* how = &its == &action.object ? "creates" : "gives rights to";
         if (action.kind == ActionKind::kAddColumn) how = "adds a column to";
-        // Rights that an earlier migration gives were meant for the table with that column.
-        const bool only_later = action.kind == ActionKind::kDropColumn;
+        if (action.kind == ActionKind::kAlterOther) how = "lets run as its owner";
+        // Rights that an earlier migration gives were meant for the table with that column, or the schema with that
+        // table.
+        const bool only_later = action.kind == ActionKind::kDropColumn ||
+                                (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable);
         for (std::string& key : waits ? doors_closed_by(action) : doors_opened_by(action)) {
           Door door{&pending, its.name.empty() ? "what stands in schema " + its.schema : describe(its), how};
           if (const auto other = others.find(key); other != others.end() && !only_later) {

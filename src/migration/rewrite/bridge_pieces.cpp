@@ -9,6 +9,7 @@
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -137,11 +138,11 @@ Rewriter::Treated Rewriter::rename(const Action& action, const JudgedAction& jud
                       ", whose type is not known from the migrations before it, and the bridge needs it; give "
                       "--database, whose catalogue says it");
   }
-  const std::string old_name = as_sql_name(action.part);
-  const std::string new_name = as_sql_name(action.new_name);
+  const std::string old_name = sql_name(action.part);
+  const std::string new_name = sql_name(action.new_name);
   const std::string plain = made_name({"syzygy", action.object.name, action.new_name, "sync"});
   const std::string function = name_beside(action, plain);
-  const std::string trigger = as_sql_name(plain);
+  const std::string trigger = sql_name(plain);
   const std::string body = fmt::format(
       R"(  IF TG_OP = 'INSERT' THEN
     IF NEW.{1} IS NOT NULL THEN NEW.{0} := NEW.{1}; ELSE NEW.{1} := NEW.{0}; END IF;
@@ -207,6 +208,13 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
     same.needs_marker = true;
     return Pieces{std::move(same)};
   }
+  if (work == TypeWork::kPartitions) {
+    return refuse(
+        "SPLIT_REFUSED",
+        changes +
+            ", for which PostgreSQL reads its partitions while everything waits. Recipe: drop the indexes and CHECKs "
+            "on it in a migration before it, and make them again behind it, partition by partition");
+  }
   if (work != TypeWork::kChecks) {
     return refuse("SPLIT_REFUSED",
                   changes +
@@ -236,7 +244,7 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
   for (const KnownConstraint* check : schema_.lived_with(on_it)) {
     if (schema_.constraint(action.object, check->name) != check) continue;  // it is gone already
     if (check->kind != ConstraintKind::kCheck || !check->valid) continue;
-    const std::string name = as_sql_name(check->name);
+    const std::string name = sql_name(check->name);
     const auto written = written_check(action, check->name);
     if (!written) {
       return refuse(
@@ -282,17 +290,17 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const JudgedAction
   const auto type = type_of(statement_, action.position);
   if (!type) return not_taken_apart();
   const std::string table = table_of(action);
-  const std::string column = as_sql_name(action.part);
+  const std::string column = sql_name(action.part);
   const std::string plain_new = made_name({action.part, "syzygy_new"});
-  const std::string fresh = as_sql_name(plain_new);
+  const std::string fresh = sql_name(plain_new);
   const std::string plain = made_name({"syzygy", action.object.name, action.part, "sync"});
   const std::string function = name_beside(action, plain);
-  const std::string trigger = as_sql_name(plain);
+  const std::string trigger = sql_name(plain);
   const auto with = using_of(statement_, action.position);
   const std::string converted = with ? *with : column + "::" + *type;
   // The row under the table's own name, so that what USING says means the same.
   const std::string body = "  NEW." + fresh + " := (SELECT " + converted + " FROM (SELECT NEW.*) AS " +
-                           as_sql_name(action.object.name) + ");\n";
+                           sql_name(action.object.name) + ");\n";
   Pieces pieces;
   // What would go with the old column is looked for where it costs nothing yet.
   pieces.push_back(pre(0, fmt::format(R"(DO $syzygy$

@@ -7,20 +7,59 @@
 #include "migration/rewrite/backfill.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rules/words.h"
 
 namespace syzygy {
 
 // SET NOT NULL without a scan under its lock: a constraint that is proved first.
 void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string table = table_of(action);
-  const std::string name = as_sql_name(made_name({action.object.name, action.part, "not_null"}));
+  const std::string name = sql_name(made_name({action.object.name, action.part, "not_null"}));
   pieces.push_back(piece(stage, step,
-                         "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK (" + as_sql_name(action.part) +
+                         "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK (" + sql_name(action.part) +
                              " IS NOT NULL) NOT VALID",
                          "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + name));
   pieces.push_back(piece(stage, step + 1, "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + name));
   pieces.push_back(principal(piece(stage, step + 2, alter_column(action) + " SET NOT NULL")));
   pieces.push_back(piece(stage, step + 2, "ALTER TABLE " + table + " DROP CONSTRAINT " + name));
+}
+
+// Those of an added column: CHECKs and foreign keys hold from `stage` on, a uniqueness is built at pre-deploy's `step`.
+bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
+  const std::string alter = "ALTER TABLE " + table_of(action);
+  for (const Apart& apart : column_constraints_apart(statement_, action.position, action.object.name, action.part)) {
+    const std::string drop = alter + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
+    if (!apart.unique) {
+      pieces.push_back(piece(stage, 0, apart.sql, drop));
+      pieces.push_back(post(1, alter + " VALIDATE CONSTRAINT " + sql_name(apart.name)));
+      continue;
+    }
+    const auto unique = unique_apart(apart.sql, 0, table_of(action), apart.name);
+    if (!unique) return false;
+    pieces.push_back(
+        outside(pre(step, unique->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart.name))));
+    pieces.back().down_outside = true;
+    pieces.push_back(pre(step + 1, unique->constraint, drop));
+  }
+  return true;
+}
+
+// NULL for all: only a CHECK or a uniqueness makes the server read the table.
+Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
+  const auto scans = [](const Action& part) { return part.constraint != ConstraintKind::kForeignKey; };
+  if (action.if_exists || std::ranges::none_of(action.parts, scans) ||
+      !std::ranges::all_of(action.parts, &Action::null_passes)) {
+    return std::nullopt;
+  }
+  ColumnChange change;
+  change.drop_constraints = true;
+  const auto added = change_added_column(statement_, action.position, change);
+  if (!added) return std::nullopt;
+  Pieces pieces{principal(pre(0, *added))};
+  // A CHECK that compares it with other columns waits, as it would if it stood alone.
+  const bool alone = std::ranges::all_of(action.parts, [](const Action& part) { return part.columns.size() == 1; });
+  if (!append_constraints(pieces, alone ? Stage::kPreDeploy : Stage::kPostDeploy, 1, action)) return not_taken_apart();
+  return pieces;
 }
 
 Rewriter::Treated Rewriter::add_column(const Action& action) {
@@ -29,6 +68,14 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   const bool bridging = action.not_null && !action.fills_itself;
   // Under DEFAULT NULL, too, the server checks a foreign key for every row.
   const bool checked = action.default_kind != DefaultKind::kNone && !action.other.name.empty() && !single;
+  const bool comes_apart = action.default_kind != DefaultKind::kNone || bridging || action.parts.size() > 1;
+  if (is_partitioned(action.object) && (single || (!action.other.name.empty() && comes_apart))) {
+    return refuse(
+        "SPLIT_REFUSED",
+        "adds " + described(action) +
+            " with a key, which a partitioned table cannot get NOT VALID or CONCURRENTLY. Recipe: add the column "
+            "without it, then the key to each partition, and last to the table, which takes theirs over");
+  }
   std::string expression;
   DefaultKind kind = action.default_kind;
   if (bridging) {
@@ -58,7 +105,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
                                          action.part + "='text'\"");
     }
   } else if (!action.fills_itself && !checked) {
-    return std::nullopt;  // NULL for all: nothing is scanned, nothing has to be undone
+    return add_empty_column(action);
   } else {
     const auto written = default_of(statement_, action.position);
     if (!written) return not_taken_apart();
@@ -83,12 +130,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   if (!added) return not_taken_apart();
   Pieces pieces;
   pieces.push_back(principal(pre(0, *added)));
-  for (const Apart& apart : column_constraints_apart(statement_, action.position, action.object.name, action.part)) {
-    const std::string table = table_of(action);
-    pieces.push_back(
-        post(0, apart.sql, "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + as_sql_name(apart.name)));
-    pieces.push_back(post(1, "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + as_sql_name(apart.name)));
-  }
+  if (!append_constraints(pieces, Stage::kPostDeploy, 1, action)) return not_taken_apart();
   if (bridging || (options_.drop_defaults && action.not_null)) {
     pieces.push_back(
         post(0, alter_column(action) + " DROP DEFAULT", alter_column(action) + " SET DEFAULT " + expression));
@@ -109,27 +151,13 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
   const auto added = change_added_column(statement_, action.position, change);
   if (!added) return not_taken_apart();
   const std::string table = table_of(action);
-  const std::string column = as_sql_name(action.part);
+  const std::string column = sql_name(action.part);
   Pieces pieces;
   pieces.push_back(principal(pre(0, *added)));
   pieces.push_back(pre(0, alter_column(action) + " SET DEFAULT " + expression));
   pieces.push_back(
       outside(pre(1, backfill_sql({table, column + " = " + expression, column + " IS NULL", Filled::kByNobody}))));
-  if (action.constraint == ConstraintKind::kUnique) {
-    const std::string name = as_sql_name(servers_name({action.object.name, action.part, "key"}));
-    Piece index = outside(pre(2, "CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " (" + column + ")",
-                              "DROP INDEX CONCURRENTLY IF EXISTS " +
-                                  name_beside(action, servers_name({action.object.name, action.part, "key"}))));
-    index.down_outside = true;
-    pieces.push_back(std::move(index));
-    pieces.push_back(pre(3, "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " UNIQUE USING INDEX " + name,
-                         "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + name));
-  }
-  for (const Apart& apart : column_constraints_apart(statement_, action.position, action.object.name, action.part)) {
-    pieces.push_back(
-        post(0, apart.sql, "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + as_sql_name(apart.name)));
-    pieces.push_back(post(1, "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + as_sql_name(apart.name)));
-  }
+  if (!append_constraints(pieces, Stage::kPostDeploy, 2, action)) return not_taken_apart();
   if (action.not_null) {
     const std::size_t begin = pieces.size();
     append_not_null(pieces, Stage::kPostDeploy, 0, action);
@@ -203,7 +231,14 @@ Rewriter::Treated Rewriter::drop_default(const Action& action) {
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::set_not_null(const Action& action) {
+Rewriter::Treated Rewriter::set_not_null(const Action& action, const JudgedAction& judged) {
+  if (judged.judgement.verdict == Verdict::kNeutral) {  // old code has it so
+    const KnownColumn* column = schema_.column(action.object, action.part);
+    if (column != nullptr && column->not_null) return std::nullopt;
+    return refuse("SPLIT_REFUSED", "sets NOT NULL on " + described(action) +
+                                       " again, which reads the table while everything waits. Recipe: leave out both "
+                                       "DROP NOT NULL and SET NOT NULL; a change of its type or default needs neither");
+  }
   if (schema_.is_proved_not_null(action.object, action.part)) return std::nullopt;
   Pieces pieces;
   append_not_null(pieces, Stage::kPostDeploy, 0, action);

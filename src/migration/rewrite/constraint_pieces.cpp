@@ -1,8 +1,10 @@
 // Constraints and indexes, without a scan under a lock that keeps writes out.
 #include <utility>
 
+#include <algorithm>
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rules/words.h"
 
 namespace syzygy {
 
@@ -11,14 +13,18 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
   if (action.constraint == ConstraintKind::kUnique) return add_unique(action, judged);
   const bool foreign = action.constraint == ConstraintKind::kForeignKey;
   if (!foreign && action.constraint != ConstraintKind::kCheck) return std::nullopt;
-  const KnownTable* table = schema_.table(action.object);
-  if (foreign && table != nullptr && table->partitioned) {
+  if (foreign && is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": a foreign key of a partitioned table cannot be NOT VALID; it stays as it is, and "
                      "scans each partition under its lock");
     return std::nullopt;
   }
-  const bool on_new_column = is_pre(judged);
+  // That a default keeps it, only the scan proves: without one it has to wait.
+  const bool by_default = std::ranges::any_of(action.columns, [&](const std::string& column) {
+    const Added* added = added_column(action.object, column);
+    return added != nullptr && added->action.fills_itself;
+  });
+  const bool on_new_column = is_pre(judged) && !by_default;
   const Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
   const std::string columns_word = foreign && action.columns.size() == 1 ? action.columns.front() : "";
   const std::string name = columns_word.empty() ? made_name({action.object.name, foreign ? "fkey" : "check"})
@@ -35,13 +41,12 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
   pieces.push_back(principal(piece(stage, 0, apart->sql)));
   const bool later = on_new_column && options_.stages.new_constraint == Stage::kPostDeploy;
   pieces.push_back(piece(later ? Stage::kPostDeploy : stage, later ? 0 : 1,
-                         "ALTER TABLE " + table_of(action) + " VALIDATE CONSTRAINT " + as_sql_name(apart->name)));
+                         "ALTER TABLE " + table_of(action) + " VALIDATE CONSTRAINT " + sql_name(apart->name)));
   return pieces;
 }
 
 Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction& judged) {
-  const KnownTable* table = schema_.table(action.object);
-  if (table != nullptr && table->partitioned) {
+  if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": an index of a partitioned table cannot be built CONCURRENTLY; the constraint stays as "
                      "it is, and its index is built under a lock that blocks writes");
@@ -80,8 +85,7 @@ std::unexpected<Error> Rewriter::built_anew(const Action& index) const {
 Rewriter::Treated Rewriter::create_index(const Action& action, const JudgedAction& judged) {
   if (action.concurrently) return std::nullopt;
   if (judged.made_anew) return built_anew(action);
-  const KnownTable* table = schema_.table(action.on);
-  if (table != nullptr && table->partitioned) {
+  if (is_partitioned(action.on)) {
     notes_.push_back(place_ +
                      ": an index of a partitioned table cannot be built CONCURRENTLY; it stays as it is, and "
                      "blocks writes while it is built");
@@ -107,6 +111,10 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const JudgedActio
 Rewriter::Treated Rewriter::drop_index(const Action& action, const JudgedAction& judged) {
   if (action.concurrently || action.cascade) return std::nullopt;
   if (judged.made_anew) return built_anew(action);
+  if (const KnownIndex* index = schema_.index(action.object); index != nullptr && is_partitioned(index->table)) {
+    notes_.push_back(place_ + ": an index of a partitioned table cannot be dropped CONCURRENTLY; it stays as it is");
+    return std::nullopt;
+  }
   const auto apart = concurrently(statement_, action.position);
   if (!apart) return not_taken_apart();
   Pieces pieces;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/sha256.h"
+#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres_parser.h"
 
@@ -76,7 +77,7 @@ class Tree {
     for (char** name : bare_names()) {
       if (*name == nullptr || **name == '\0') continue;
       spelled.emplace_back(name, *name);
-      *name = keep(as_sql_name(*name));
+      *name = keep(sql_name(*name));
     }
     std::string packed(pg_query__parse_result__get_packed_size(result_), '\0');
     pg_query__parse_result__pack(result_, reinterpret_cast<std::uint8_t*>(packed.data()));
@@ -220,6 +221,10 @@ std::optional<std::string> change_added_column(std::string_view statement, std::
       case PG_QUERY__CONSTR_TYPE__CONSTR_CHECK:
       case PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE:
       case PG_QUERY__CONSTR_TYPE__CONSTR_PRIMARY:
+      case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE:
+      case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_NOT_DEFERRABLE:
+      case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED:
+      case PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_IMMEDIATE:
         drop = change.drop_constraints;
         break;
       default:
@@ -282,22 +287,35 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     PgQuery__Constraint* constraint = constraint_of(column->constraints[i]);
     if (constraint == nullptr) continue;
     const bool foreign = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
-    if (!foreign && constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) continue;
-    if (foreign) {
+    const bool unique = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE;
+    if (!foreign && !unique && constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) continue;
+    // In a column DEFERRABLE and INITIALLY stand behind their constraint, as if they were others.
+    for (std::size_t j = i + 1; j < column->n_constraints; ++j) {
+      const PgQuery__Constraint* next = constraint_of(column->constraints[j]);
+      if (next == nullptr || next->contype < PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) break;
+      if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) constraint->deferrable = 1;
+      if (next->contype == PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRED)
+        constraint->deferrable = constraint->initdeferred = 1;
+    }
+    if (foreign || unique) {
       PgQuery__String string = PG_QUERY__STRING__INIT;
       string.sval = column->colname;
       PgQuery__Node node = PG_QUERY__NODE__INIT;
       node.node_case = PG_QUERY__NODE__NODE_STRING;
       node.string = tree->make(string);
-      constraint->n_fk_attrs = 1;
-      constraint->fk_attrs = tree->list({tree->make(node)});
+      (unique ? constraint->n_keys : constraint->n_fk_attrs) = 1;
+      (unique ? constraint->keys : constraint->fk_attrs) = tree->list({tree->make(node)});
     }
-    name_unless_named(*tree, *constraint, servers_name({table, column_name, foreign ? "fkey" : "check"}));
-    constraint->skip_validation = 1;
+    name_unless_named(*tree, *constraint,
+                      servers_name({table, column_name,
+                                    foreign  ? "fkey"
+                                    : unique ? "key"
+                                             : "check"}));
+    constraint->skip_validation = unique ? 0 : 1;
     constraint->initially_valid = 0;
     command->subtype = PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint;
     command->def = column->constraints[i];
-    if (auto text = tree->write()) apart.push_back({std::move(*text), constraint->conname});
+    if (auto text = tree->write()) apart.push_back({std::move(*text), constraint->conname, unique});
   }
 }
 
@@ -355,20 +373,20 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
     std::string text;
     for (std::size_t i = 0; i < count; ++i) {
       if (nodes[i]->node_case != PG_QUERY__NODE__NODE_STRING) continue;
-      text += (text.empty() ? "" : ", ") + as_sql_name(nodes[i]->string->sval);
+      text += (text.empty() ? "" : ", ") + sql_name(nodes[i]->string->sval);
     }
     return text;
   };
   name_unless_named(*tree, *constraint, name);
   UniqueApart apart;
   apart.name = constraint->conname;
-  apart.index = "CREATE UNIQUE INDEX CONCURRENTLY " + as_sql_name(apart.name) + " ON " + table + " (" +
+  apart.index = "CREATE UNIQUE INDEX CONCURRENTLY " + sql_name(apart.name) + " ON " + table + " (" +
                 columns(constraint->n_keys, constraint->keys) + ")";
   if (constraint->n_including > 0) {
     apart.index += " INCLUDE (" + columns(constraint->n_including, constraint->including) + ")";
   }
   if (constraint->nulls_not_distinct != 0) apart.index += " NULLS NOT DISTINCT";
-  if (*constraint->indexspace != '\0') apart.index += " TABLESPACE " + as_sql_name(constraint->indexspace);
+  if (*constraint->indexspace != '\0') apart.index += " TABLESPACE " + sql_name(constraint->indexspace);
   constraint->n_keys = constraint->n_including = 0;
   constraint->nulls_not_distinct = 0;
   constraint->indexspace = tree->keep("");
@@ -464,7 +482,7 @@ std::optional<Apart> concurrently(std::string_view statement, std::size_t positi
     std::string text(statement);
     while (const auto token = lexer.next_visible()) {
       if (!token->is("INDEX")) continue;
-      text.insert(token->end(), " CONCURRENTLY" + (*index->idxname != '\0' ? "" : " " + as_sql_name(named)));
+      text.insert(token->end(), " CONCURRENTLY" + (*index->idxname != '\0' ? "" : " " + sql_name(named)));
       break;
     }
     const auto again = Tree::read(text);
@@ -489,26 +507,6 @@ std::optional<Apart> concurrently(std::string_view statement, std::size_t positi
 bool is_expression(std::string_view text) {
   const auto tree = Tree::read(std::string(kSelect) + std::string(text));
   return tree != nullptr && target_of(*tree) != nullptr;
-}
-
-std::string as_sql_name(std::string_view name) {
-  // A bare word that the grammar takes as a table's and as a column's name needs no quotes.
-  const bool bare = !name.empty() && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == name.npos &&
-                    !(name.front() >= '0' && name.front() <= '9');
-  if (bare) {
-    const std::string word(name);
-    if (parse_postgres("CREATE TABLE " + word + " (" + word + " int)")) return word;
-  }
-  std::string text = "\"";
-  for (const char c : name) {
-    text.push_back(c);
-    if (c == '"') text.push_back('"');
-  }
-  return text + "\"";
-}
-
-std::string as_sql_name(std::string_view schema, std::string_view name) {
-  return schema.empty() ? as_sql_name(name) : as_sql_name(schema) + "." + as_sql_name(name);
 }
 
 std::string as_sql_text(std::string_view text) {

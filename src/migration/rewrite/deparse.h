@@ -37,11 +37,12 @@ std::optional<std::string> default_of(std::string_view statement, std::size_t po
 // Of an ALTER COLUMN ... TYPE: the new type as written, with its COLLATE; the expression behind USING.
 std::optional<std::string> type_of(std::string_view statement, std::size_t position);
 std::optional<std::string> using_of(std::string_view statement, std::size_t position);
-// The constraints that the ADD COLUMN holds (REFERENCES, CHECK), each as an ALTER TABLE ... ADD CONSTRAINT name ... NOT
-// VALID of its own, with its name.
+// The constraints that the ADD COLUMN holds (REFERENCES, CHECK, UNIQUE), each as an ALTER TABLE ... ADD CONSTRAINT name
+// of its own: NOT VALID, unless it is `unique`.
 struct Apart {
   std::string sql;
   std::string name;
+  bool unique = false;
 };
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position, const std::string& table,
                                             const std::string& column);
@@ -64,9 +65,6 @@ std::optional<Apart> concurrently(std::string_view statement, std::size_t positi
 // Is this one expression, and nothing but that?
 bool is_expression(std::string_view text);
 
-// A name as SQL must spell it; a table's with its schema.
-std::string as_sql_name(std::string_view name);
-std::string as_sql_name(std::string_view schema, std::string_view name);
 std::string as_sql_text(std::string_view text);  // as a string literal
 
 // A name of our making, cut to what PostgreSQL takes: {"users", "email", "key"} -> "users_email_key".

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
+#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -50,11 +51,11 @@ std::string Rewriter::apart_key(const ObjectName& object, const std::string& col
 }
 
 std::string Rewriter::name_beside(const Action& action, std::string_view name) const {
-  return as_sql_name(action.object.schema == own_ ? std::string_view() : action.object.schema, name);
+  return sql_name({action.object.kind, action.object.schema == own_ ? "" : action.object.schema, std::string(name)});
 }
 std::string Rewriter::table_of(const Action& action) const { return name_beside(action, action.object.name); }
 std::string Rewriter::alter_column(const Action& action) const {
-  return "ALTER TABLE " + table_of(action) + " ALTER COLUMN " + as_sql_name(action.part);
+  return "ALTER TABLE " + table_of(action) + " ALTER COLUMN " + sql_name(action.part);
 }
 
 std::unexpected<Error> Rewriter::refuse(std::string reason, const std::string& why,
@@ -91,6 +92,11 @@ const Rewriter::Added* Rewriter::added_column(const ObjectName& table, const std
     return added.action.part == column && same_object(object, table);
   });
   return found == added_.end() ? nullptr : &*found;
+}
+
+bool Rewriter::is_partitioned(const ObjectName& table) const {
+  const KnownTable* known = schema_.table(table);
+  return known != nullptr && known->partitioned;
 }
 
 void Rewriter::remember(const Action& action, bool treated) {
@@ -211,7 +217,7 @@ Rewriter::Treated Rewriter::treat(const Action& action, const JudgedAction& judg
     case ActionKind::kDropDefault:
       return table ? drop_default(action) : Treated(std::nullopt);
     case ActionKind::kSetNotNull:
-      return table ? set_not_null(action) : Treated(std::nullopt);
+      return table ? set_not_null(action, judged) : Treated(std::nullopt);
     case ActionKind::kAddConstraint:
       return table ? add_constraint(action, judged) : Treated(std::nullopt);
     case ActionKind::kAlterColumnType:

@@ -87,10 +87,12 @@ class Rewriter {
   Result<Piece> as_it_is(const Judgement& judgement, const std::string& text);
   // column_pieces.cpp
   Treated add_column(const Action& action);
+  Treated add_empty_column(const Action& action);
+  [[nodiscard]] bool append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const;
   Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
   Treated drop_column(const Action& action);
   Treated drop_default(const Action& action);
-  Treated set_not_null(const Action& action);
+  Treated set_not_null(const Action& action, const JudgedAction& judged);
   Treated drop_made_apart(const Action& action, const JudgedAction& judged);
   // constraint_pieces.cpp
   Treated add_constraint(const Action& action, const JudgedAction& judged);
@@ -122,6 +124,7 @@ class Rewriter {
   [[nodiscard]] std::optional<std::string> given_default(const Action& action) const;
   [[nodiscard]] std::optional<Piece> as_written(Stage stage, const Action& action) const;
   [[nodiscard]] const Added* added_column(const ObjectName& table, const std::string& column) const;
+  [[nodiscard]] bool is_partitioned(const ObjectName& table) const;
   void remember(const Action& action, bool treated);
 
   const SplitOptions& options_;

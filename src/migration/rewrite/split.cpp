@@ -97,6 +97,7 @@ class Splitter {
     place_neutral();
     if (auto ordered = check_order(); !ordered) return std::unexpected(ordered.error());
     if (auto whole = check_copies(); !whole) return std::unexpected(whole.error());
+    if (auto kept = check_types(); !kept) return std::unexpected(kept.error());
     arrange();
     if (auto closed = check_doors(); !closed) return std::unexpected(closed.error());
     if (auto whole = check_transaction(); !whole) return std::unexpected(whole.error());
@@ -335,24 +336,32 @@ class Splitter {
     return {};
   }
 
-  // What holds only within one transaction: a savepoint, SET LOCAL, triggers that are off for it.
+  // What holds only within one transaction: a savepoint, SET LOCAL, triggers that are off for it, a view that is away.
   [[nodiscard]] Result<void> check_transaction() const {
     const Story story(effects_, migration_.up.no_transaction);
-    std::map<const Action*, std::size_t> off;  // what turns them on again -> the piece that turns them off
+    std::map<const Action*, std::size_t> off;  // what gives it back -> the piece that takes it
     for (std::size_t i = 0; i < pieces_.size(); ++i) {
       const std::size_t statement = pieces_[i].statement;
       for (const Action& action : effects_[statement].actions) {
-        const Action* again = action.kind == ActionKind::kOpaque ? story.given_back_by(action) : nullptr;
+        const bool view =
+            action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
+        const Action* again = action.kind == ActionKind::kOpaque || view ? story.given_back_by(action) : nullptr;
         if (again != nullptr) off.try_emplace(again, i);
         if (const auto by = off.find(&action); by != off.end() && file_of(by->second) != file_of(i)) {
           return parted(statement, pieces_[by->second].statement,
-                        "until it has run the triggers would be off for everybody");
+                        view ? "until it has run the view would be missing"
+                             : "until it has run the triggers would be off for everybody");
         }
         const bool local = action.part == kSetLocal && (action.note == "search_path" || action.note == "role");
         if (action.kind == ActionKind::kSavepoint && files_.size() > 1) {
           return refuse(statement, "SPLIT_REFUSED",
                         "a savepoint does not reach from one migration into the next. Recipe: take it out, with what "
                         "is rolled back to it");
+        }
+        if (pieces_[i].setting && action.note == kMovesSequence && files_.size() > 1) {
+          return refuse(statement, "SPLIT_REFUSED",
+                        "changes a setting, which each half needs, and a sequence, which must move only once. Recipe: "
+                        "write them as two statements");
         }
         if (local &&
             std::ranges::any_of(files_, [&](const File& file) { return file.outside && file.pieces.back() > i; })) {
@@ -401,17 +410,24 @@ class Splitter {
     return {};
   }
 
-  // The piece puts what the column holds somewhere else, as far as its words tell.
+  // The piece puts what the column, or without one the table, holds somewhere else, as far as its words tell.
   [[nodiscard]] bool copies(const Piece& piece, const Action& column) const {
     const bool writes = std::ranges::any_of(piece.meaning.actions, [&](const Action& action) {
+      if (action.kind == ActionKind::kSelect) return false;
+      if (column.part.empty() && related(action.object, column.object)) return false;
       if (action.kind != ActionKind::kUpdate) return action.reads_rows && action.object.kind == ObjectKind::kTable;
       return !related(action.object, column.object) ||
              std::ranges::find(action.columns, column.part) == action.columns.end();
     });
     const auto is_its = [&](const ObjectName& name) { return related(name, column.object); };
     if (!writes || std::ranges::none_of(piece.meaning.names, is_its)) return false;
+    if (column.part.empty()) return true;
     Lexer lexer(options_.dialect, piece.sql);
+    Lexeme before;
     while (const auto token = lexer.next_visible()) {
+      const bool listed = before.is("SELECT") || before.is("DISTINCT") || before.text == "." || before.text == ",";
+      if ((listed && token->text == "*") || (before.is("AS") && token->is("TABLE"))) return true;
+      before = *token;
       const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
       if (name && name_of(options_.dialect, *token) == column.part) return true;
     }
@@ -423,15 +439,35 @@ class Splitter {
     if (options_.unclear == Stage::kPreDeploy) return {};
     for (const Piece& drops : pieces_) {
       for (const Action& column : drops.meaning.actions) {
-        if (drops.stage != Stage::kPostDeploy || column.kind != ActionKind::kDropColumn) continue;
+        const bool table =
+            column.kind == ActionKind::kDrop && column.object.kind == ObjectKind::kTable && !drops.neutral;
+        if (drops.stage != Stage::kPostDeploy || (!table && column.kind != ActionKind::kDropColumn)) continue;
         for (const Piece& piece : pieces_) {
           if (piece.stage != Stage::kPreDeploy || !piece.text.empty() || !copies(piece, column)) continue;
           return refuse(piece.statement, "SPLIT_REFUSED",
-                        "\"" + excerpt(options_.dialect, piece.sql, 60) + "\" would copy " + described(column) +
-                            " before the deployment, and " + place(drops.statement) +
+                        "\"" + excerpt(options_.dialect, piece.sql, 60) + "\" would copy " +
+                            (table ? describe(column.object) : described(column)) + " before the deployment, and " +
+                            place(drops.statement) +
                             " drop it afterwards, with what old code has written there meanwhile. Recipe: keep the "
                             "copy current with a trigger, or copy again before the drop; then, or where nothing writes "
-                            "the column, say --stage pre_deploy");
+                            "there, say --stage pre_deploy");
+        }
+      }
+    }
+    return {};
+  }
+
+  // A column that changes its type by way of a second one needs both types, by their names, until the deployment is
+  // through.
+  [[nodiscard]] Result<void> check_types() const {
+    const Piece* swap = nullptr;
+    for (const Piece& piece : pieces_) {
+      for (const Action& action : effects_[piece.statement].actions) {
+        const bool swaps = !piece.text.empty() && piece.meaning.actions.front().kind == ActionKind::kRename;
+        if (action.kind == ActionKind::kAlterColumnType && swaps) swap = &piece;
+        const bool type = action.object.kind == ObjectKind::kType || action.object.kind == ObjectKind::kDomain;
+        if (swap != nullptr && type && takes_away(action) && piece.stage == Stage::kPreDeploy) {
+          return parted(piece.statement, swap->statement, "the column would still need that type");
         }
       }
     }
@@ -582,6 +618,27 @@ class Splitter {
                piece.meaning.actions.end();
   }
 
+  // A unique index that old code keeps for what its migration does beside it (it adds the column, or drops a stricter
+  // index): in a file of its own nothing tells lint so.
+  [[nodiscard]] bool is_kept_unique(const Piece& piece) const {
+    const Action& index = piece.meaning.actions.front();
+    if (!piece.outside || piece.stage != Stage::kPreDeploy || index.constraint != ConstraintKind::kUnique) return false;
+    const std::vector<Action>& written = effects_[piece.statement].actions;
+    for (std::size_t i = 0; i < written.size(); ++i) {
+      const bool breaks = judged_[piece.statement].actions[i].judgement.verdict == Verdict::kPostDeploy;
+      if (breaks && written[i].constraint == ConstraintKind::kUnique) return false;  // whoever says otherwise is told
+    }
+    const auto adds_column = [&](const Piece& other) {
+      return std::ranges::any_of(other.meaning.actions, [&](const Action& one) {
+        return one.kind == ActionKind::kAddColumn && related(one.object, index.on) && index.columns == one.columns;
+      });
+    };
+    if (std::ranges::any_of(pieces_, adds_column)) return true;
+    Schema before = directory_;
+    return judge({piece.meaning}, true, options_.stages.new_constraint, before).front().whole.verdict ==
+           Verdict::kPostDeploy;
+  }
+
   void write_up() {
     std::set<std::size_t> led;  // statements whose comments were written
     // They stay with the statement as its author wrote it; where there is none, with its first piece.
@@ -599,6 +656,7 @@ class Splitter {
         const Piece& piece = pieces_[index];
         const Chunk& chunk = up_.chunks.statements[piece.statement];
         const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
+        if (is_kept_unique(piece)) text += "-- syzygy:ignore new-unique because all that old code writes keeps it\n";
         if (piece.text.empty()) {
           text += ended(chunk.text());
           continue;

@@ -3,6 +3,7 @@
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/sqlite_replay.h"
 
@@ -66,8 +67,8 @@ Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const JudgedAc
 }
 
 Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
-  const std::string table = as_sql_name(action.object.schema, action.object.name);
-  const std::string column = as_sql_name(action.part);
+  const std::string table = sql_name(action.object);
+  const std::string column = sql_name(action.part);
   const bool bridging = action.not_null && !action.fills_itself;
   std::string expression;
   if (bridging) {

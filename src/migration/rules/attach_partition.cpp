@@ -1,3 +1,4 @@
+#include <algorithm>
 #include "migration/rules/rules.h"
 #include "migration/rules/words.h"
 
@@ -8,12 +9,25 @@ void check_attach_partition(const Action& action, const Subject& subject, Report
   if (action.kind != ActionKind::kAttachPartition || action.note == "INHERIT" ||
       action.object.kind != ObjectKind::kTable)
     return;
-  if (subject.is_new(action.other) || subject.schema.is_small(action.other)) return;
-  if (const KnownTable* partition = subject.schema.table(action.other)) {
-    for (const auto& [name, constraint] : partition->constraints) {
-      if (constraint.kind == ConstraintKind::kCheck && constraint.valid) return;
-    }
+  const KnownTable* parent = subject.schema.table(action.object);
+  // Its bounds are not compared: a valid CHECK on what tells the partitions apart is taken to say them.
+  const auto is_spared = [&](const ObjectName& name) {
+    if (subject.is_new(name) || subject.schema.is_small(name)) return true;
+    if (parent != nullptr && !parent->placed_by.empty())
+      return subject.schema.check_on(name, parent->placed_by.front()) != nullptr;
+    const KnownTable* table = subject.schema.table(name);
+    return table != nullptr && std::ranges::any_of(table->constraints, [](const auto& one) {
+             return one.second.kind == ConstraintKind::kCheck && one.second.valid;
+           });
+  };
+  if (const KnownTable* rest = subject.schema.default_partition_of(action.object);
+      rest != nullptr && !is_spared(rest->name)) {
+    report.add("attaches " + describe(action.other) + " and reads the default partition, " + describe(rest->name) +
+                   ", under a lock",
+               "Before it, a CHECK on " + sql_name(rest->name) +
+                   " that keeps the new bounds out: NOT VALID, then VALIDATE CONSTRAINT.");
   }
+  if (is_spared(action.other)) return;
   report.add("attaches " + describe(action.other) + " to " + describe(action.object) +
              " and reads all of it under a lock, as no CHECK is known that spares it");
 }

@@ -1,3 +1,4 @@
+#include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/words.h"
 
@@ -11,6 +12,7 @@ void check_create_index(const Action& action, const Subject& subject, Report& re
   const std::string name = sql_name(action.object.name.empty() ? action.on.name + "_idx" : action.object.name);
   const std::string unique = action.constraint == ConstraintKind::kUnique ? "UNIQUE " : "";
   if (table != nullptr && table->partitioned) {
+    if (partitions_have(action, subject)) return;
     report.add("builds an index on all partitions of " + describe(action.on) + " while writes wait",
                "CREATE " + unique + "INDEX ON ONLY " + sql_name(action.on) +
                    " ...; then CREATE INDEX CONCURRENTLY on each partition, and ALTER INDEX ... ATTACH PARTITION");

@@ -7,9 +7,13 @@ namespace {
 void check_detach_partition(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kDetachPartition || action.concurrently || !action.note.empty() || subject.server < 14)
     return;
+  const std::string detach = "ALTER TABLE " + sql_name(action.object) + " DETACH PARTITION " + sql_name(action.other);
+  const bool no_other_way = subject.schema.default_partition_of(action.object) != nullptr;
+  if (no_other_way && subject.lock_timeout) return;
   report.add("detaches " + describe(action.other) + " while every query of " + describe(action.object) + " waits",
-             "-- syzygy:no-transaction\nALTER TABLE " + sql_name(action.object) + " DETACH PARTITION " +
-                 sql_name(action.other) + " CONCURRENTLY;");
+             no_other_way
+                 ? "SET lock_timeout = '2s';  -- beside a default partition there is no other way\n" + detach + ";"
+                 : "-- syzygy:no-transaction\n" + detach + " CONCURRENTLY;");
 }
 
 }  // namespace

@@ -1,3 +1,4 @@
+#include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/words.h"
 
@@ -8,20 +9,21 @@ void check_foreign_key_scan(const Action& action, const Subject& subject, Report
   const bool constraint = adds(action, ConstraintKind::kForeignKey) && !action.not_valid;
   const bool column = action.kind == ActionKind::kAddColumn && !action.other.name.empty() &&
                       (action.fills_itself || action.default_kind != DefaultKind::kNone);
-  if (!constraint && !column) return;
+  if (constraint ? partitions_have(action, subject) : !column) return;
   const std::string name =
       action.part.empty() || column
           ? action.object.name + "_" + (action.columns.empty() ? "" : action.columns.front()) + "_fkey"
           : action.part;
   const KnownTable* table = subject.schema.table(action.object);
-  if (constraint && table != nullptr && table->partitioned && subject.server < 18) {
+  if (table != nullptr && table->partitioned && subject.server < 18) {
     // Which it cannot have NOT VALID; it takes over what its partitions have.
     report.add("adds a foreign key from " + describe(action.object) + " to " + describe(action.other) +
                    " and checks every row of all partitions while writes to both wait",
-               "-- for each partition, the second in a transaction of its own\nALTER TABLE ... ADD CONSTRAINT " +
+               std::string(column ? "add the column without REFERENCES, then\n" : "") +
+                   "-- for each partition, the second in a transaction of its own\nALTER TABLE ... ADD CONSTRAINT " +
                    sql_name(name) + " FOREIGN KEY (" + sql_names(action.columns) + ") REFERENCES " +
                    sql_name(action.other) + " NOT VALID;\nALTER TABLE ... VALIDATE CONSTRAINT " + sql_name(name) +
-                   ";\n-- and then the statement as it is, which takes them over and reads nothing");
+                   ";\n-- and then the same on the table without NOT VALID, which takes them over and reads nothing");
     return;
   }
   report.add("adds a foreign key from " + describe(action.object) + " to " + describe(action.other) +

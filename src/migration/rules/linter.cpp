@@ -19,6 +19,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/meanings.h"
 #include "migration/sql/place_counter.h"
+#include "migration/sql/readers.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/transaction.h"
 
@@ -99,6 +100,7 @@ class File {
       if (auto finding = refused_file(*script.cannot_run, options_)) report_.findings.push_back(std::move(*finding));
       return;
     }
+    if (migration_.repeatable) known_.directory.assume_anything();  // what it made when it had another text
     statements_ = std::move(*split);
     meanings_ = known_.read(options_.dialect, statements_, migration_.schema);
     report_.statements += statements_.size();
@@ -127,6 +129,7 @@ class File {
       for (; begun <= index; ++begun) {
         if (begun > 0) note_enum_values(meanings_[begun - 1], subject);
         done.note(meanings_[begun]);
+        if (!subject.in_transaction) end_transaction(subject);  // each statement is one
       }
       subject.index = index;
       look(action, outer, said, subject);
@@ -142,13 +145,15 @@ class File {
       known_.database->begin_migration(plan, stage);
       happen(*known_.database, witness);
     }
+    findings_.reserve(findings_.size() + told_.size());
     tell_what_holds(stage);
     tell_hidden_characters();
     tell_unused_ignores();
     // In the order of the source: a statement's findings were found rule by rule.
-    std::ranges::sort(findings_, [](const Finding& a, const Finding& b) {
+    const auto earlier = [](const Finding& a, const Finding& b) {
       return a.place != b.place ? a.place < b.place : a.rule->id < b.rule->id;
-    });
+    };
+    if (!std::ranges::is_sorted(findings_, earlier)) std::ranges::sort(findings_, earlier);
     std::ranges::move(findings_, std::back_inserter(report_.findings));
   }
 
@@ -353,16 +358,7 @@ class File {
   [[nodiscard]] bool finds_it_there(const Action& action) const {
     if (!action.if_exists) return false;
     if (action.kind == ActionKind::kAddColumn) return schema_.column(action.object, action.part) != nullptr;
-    const KnownIndex* index = action.kind == ActionKind::kCreate ? schema_.index(action.object) : nullptr;
-    const KnownTable* table = index != nullptr ? schema_.table(index->table) : nullptr;
-    if (table == nullptr || !index->computed_from.empty()) return false;
-    // The schema remembers an index that went with its column: only columns as old as the table prove it.
-    return std::ranges::all_of(index->columns, [&](const std::string& name) {
-      const KnownColumn* column = table->column(name);
-      return column != nullptr && schema_.is_indexed(index->table, name) &&
-             std::ranges::none_of(table->columns,
-                                  [&](const auto& other) { return other.second.since < column->since; });
-    });
+    return action.kind == ActionKind::kCreate && schema_.index(action.object) != nullptr;
   }
 
   // `action` is what happens, `outer` the action of the statement that makes it happen. Which findings hold is known
@@ -375,7 +371,7 @@ class File {
                            (action.object.kind == ObjectKind::kIndex && table != action.object);
     const bool is_new =
         this->is_new(action, table) ||
-        (table != action.object && this->is_new(action, action.object) && (!stands_on || schema_.is_new(table))) ||
+        (table != action.object && (!stands_on || schema_.is_new(table)) && this->is_new(action, action.object)) ||
         drops_nothing_of_old_code(action, said);
     const bool survives = said.judgement.verdict == Verdict::kPreDeploy || said.judgement.verdict == Verdict::kNeutral;
     const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // else no size is known
@@ -402,16 +398,25 @@ class File {
     if (action.kind == ActionKind::kSession && action.note == "lock_timeout") {
       subject.lock_timeout = action.new_name != "0" && !action.new_name.empty();
     }
-    if (action.kind == ActionKind::kSession && action.note == "timezone") subject.utc = is_utc(action.new_name);
+    if (action.kind == ActionKind::kSession && action.note == "timezone") {
+      subject.utc = is_utc(action.new_name);
+      if (action.part != kSetLocal) stays_utc_ = subject.utc;
+    }
     if (action.kind == ActionKind::kBegin) subject.in_transaction = true;
     if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) {
       subject.in_transaction = !subject.as_written;
-      subject.held = LockMode::kNone;
+      end_transaction(subject);
     }
-    if (!subject.in_transaction) return;
+    if (!subject.in_transaction && meanings_[subject.index].in_transaction == InTransaction::kRefused)
+      return;  // it commits
     if (!is_new) hold(lock_of(action, subject.server), table, subject);
     hold_others(action, subject);
     for (const Action& part : action.parts) hold_others(part, subject);
+  }
+
+  void end_transaction(Subject& subject) const {
+    subject.held = LockMode::kNone;
+    subject.utc = stays_utc_;
   }
 
   static void hold(LockMode lock, const ObjectName& table, Subject& subject) {
@@ -539,6 +544,7 @@ class File {
   std::vector<Ignore> file_ignores_;
   std::vector<Finding> findings_;
   std::map<std::string, int> repeats_;
+  bool stays_utc_ = false;  // by a SET without LOCAL
   Report found_;
   struct Told {
     const Rule* rule;

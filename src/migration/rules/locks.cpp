@@ -43,7 +43,8 @@ LockMode lock_of(const Action& action, int server) {
       return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
     case ActionKind::kTruncate:
       return LockMode::kAccessExclusive;
-    case ActionKind::kOpaque:  // triggers that are turned off or on
+    case ActionKind::kOpaque:  // a rule or a policy; triggers that are turned off or on
+      if (!action.on.name.empty()) return LockMode::kAccessExclusive;
       return table ? LockMode::kShareRowExclusive : LockMode::kNone;
     case ActionKind::kGrant:
     case ActionKind::kRestrict:
@@ -60,8 +61,11 @@ LockMode lock_of(const Action& action, int server) {
                  ? LockMode::kAccessExclusive
                  : LockMode::kNone;
     case ActionKind::kSession:
-      return action.note == "LOCK" && action.new_name == "ACCESS EXCLUSIVE" ? LockMode::kAccessExclusive
-                                                                            : LockMode::kNone;
+      for (const LockMode mode :
+           {LockMode::kShare, LockMode::kShareRowExclusive, LockMode::kExclusive, LockMode::kAccessExclusive}) {
+        if (action.note == "LOCK" && action.new_name == to_string(mode)) return mode;
+      }
+      return LockMode::kNone;
     default:
       return LockMode::kNone;
   }

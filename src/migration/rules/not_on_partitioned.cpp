@@ -21,6 +21,34 @@ void check_key(const Action& key, const ObjectName& table, const std::vector<std
   }
 }
 
+// The columns of a partition are its table's.
+void check_partition(const Action& action, const Subject& subject, Report& report) {
+  const KnownTable* table = subject.schema.table(action.object);
+  if (table == nullptr || table->parent.name.empty()) return;
+  report.add(
+      "changes the columns of " + describe(action.object) + ", which is a partition, and PostgreSQL refuses that",
+      "The same on " + sql_name(table->parent) + ", for all its partitions.");
+}
+
+void check_upkeep(const Action& action, const Subject& subject, Report& report) {
+  const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
+  const bool reindexes = action.kind == ActionKind::kReindex && !action.concurrently && subject.in_transaction;
+  const bool sets = action.kind == ActionKind::kAlterOther && action.object.kind == ObjectKind::kTable &&
+                    action.note == "SET options";
+  const KnownTable* table = detaches || reindexes || sets ? partitioned_table(action, subject) : nullptr;
+  if (table == nullptr) return;
+  if (!detaches) {
+    report.add((sets ? "sets storage parameters of " : "rebuilds in a transaction the indexes of ") +
+                   describe(table->name) + ", which is partitioned, and PostgreSQL refuses that",
+               "The same on each of its partitions.");
+  } else if (!table->default_partition.empty()) {
+    report.add("detaches CONCURRENTLY from " + describe(table->name) +
+                   ", which has a default partition, and PostgreSQL refuses that",
+               "SET lock_timeout = '2s';\nALTER TABLE " + sql_name(action.object) + " DETACH PARTITION " +
+                   sql_name(action.other) + ";");
+  }
+}
+
 void check_not_on_partitioned(const Action& action, const Subject& subject, Report& report) {
   if (action.kind == ActionKind::kCreate && action.new_name == "PARTITION BY") {
     for (const Action& part : action.parts) {
@@ -31,7 +59,8 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
   const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
   const bool alters = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kDropColumn ||
                       action.kind == ActionKind::kAlterColumnType || action.kind == ActionKind::kAddConstraint;
-  if (!index && !alters && !drops(action, ObjectKind::kIndex)) return;
+  if (!index && !alters && !drops(action, ObjectKind::kIndex)) return check_upkeep(action, subject, report);
+  if (alters && action.kind != ActionKind::kAddConstraint) check_partition(action, subject, report);
   const KnownTable* table = partitioned_table(action, subject);
   if (table == nullptr) return;
   const std::string of = describe(table->name) + ", which is partitioned, and PostgreSQL refuses that";
@@ -75,7 +104,8 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
   if (action.kind == ActionKind::kAddColumn && action.identity && has_partitions && subject.server < 17) {
     report.add("adds an identity column to " + of, "A column with DEFAULT nextval(...) of a sequence of its own.");
   }
-  const bool all_need_it = action.kind == ActionKind::kAddColumn || adds(action, ConstraintKind::kCheck);
+  const bool all_need_it = action.kind == ActionKind::kAddColumn || adds(action, ConstraintKind::kCheck) ||
+                           adds(action, ConstraintKind::kForeignKey);
   if (all_need_it && has_partitions && on_only(subject)) {
     report.add("adds to ONLY " + of + ": its partitions need the same", "The same without ONLY.");
   }
@@ -92,7 +122,8 @@ const Rule kNotOnPartitioned{
     .triggers =
         "On a partitioned table: CREATE or DROP INDEX CONCURRENTLY; a key without the columns that tell the partitions "
         "apart, or made of an index; another type of such a column, or its end; ONLY with what the partitions need, "
-        "too; "
+        "too; storage parameters; REINDEX in a transaction; DETACH CONCURRENTLY beside a default partition; other "
+        "columns for one partition; "
         "before PostgreSQL 18 a foreign key NOT VALID, before 17 EXCLUDE and an identity column.",
     .why = "The statement fails. Most of it the server can do on the partitions themselves.",
     .safe = R"sql(CREATE INDEX events_day ON ONLY events (day);
@@ -107,6 +138,8 @@ CREATE INDEX CONCURRENTLY events_what ON events (what))sql",
                .refused_as = "0A000"},
               {.sql = "ALTER TABLE events ALTER COLUMN day TYPE timestamp", .refused_as = "42P16"},
               {.sql = "ALTER TABLE events ADD COLUMN id bigint GENERATED ALWAYS AS IDENTITY", .refused_as = "42P16"},
+              {.sql = "ALTER TABLE events_2025 ADD COLUMN place text", .refused_as = "42809"},
+              {.sql = "REINDEX TABLE events", .refused_as = "25001"},
               {.sql = "ALTER TABLE ONLY events ADD COLUMN place text", .refused_as = "42P16"}},
     .silent = {{.sql = "ALTER TABLE events ADD CONSTRAINT events_once UNIQUE (day, what)"},
                {.sql = "ALTER TABLE ONLY events ADD CONSTRAINT events_once UNIQUE (day, what)"},

@@ -1,5 +1,6 @@
 #include "migration/rules/partitioned.h"
 
+#include <algorithm>
 #include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
@@ -8,6 +9,20 @@ namespace syzygy {
 const KnownTable* partitioned_table(const Action& action, const Subject& subject) {
   const KnownTable* table = subject.schema.table(table_of(action, subject.schema));
   return table != nullptr && table->partitioned ? table : nullptr;
+}
+
+bool partitions_have(const Action& index_or_foreign_key, const Subject& subject) {
+  const Action& made = index_or_foreign_key;
+  const auto is_it = [&](const auto& entry) {
+    const KnownConstraint& one = entry.second;
+    return one.valid && one.columns == made.columns && same_object(one.other, made.other) &&
+           one.cascade == made.cascade;
+  };
+  const auto partitions = subject.schema.partitions_of(table_of(made, subject.schema));
+  return !partitions.empty() && std::ranges::all_of(partitions, [&](const KnownTable* partition) {
+    return made.kind == ActionKind::kCreate ? subject.schema.has_index_like(*partition, made)
+                                            : std::ranges::any_of(partition->constraints, is_it);
+  });
 }
 
 bool on_only(const Subject& subject) {

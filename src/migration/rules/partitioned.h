@@ -15,4 +15,7 @@ bool on_only(const Subject& subject);
 // A key for a partitioned table, which takes over what its partitions have. `key`: "UNIQUE", "PRIMARY KEY".
 std::string key_by_partitions(const Action& action, std::string_view key);
 
+// The table is known to have partitions, and each of them has what it is to get: it takes that over, and reads nothing.
+bool partitions_have(const Action& index_or_foreign_key, const Subject& subject);
+
 }  // namespace syzygy

@@ -34,8 +34,9 @@ void check_primary_key_scan(const Action& action, const Subject& subject, Report
   }
   std::string proofs;  // without which the safe form would read the table after all
   for (const std::string& name : action.columns) proofs += proof_of(action, name, subject);
-  report.add("adds PRIMARY KEY to " + describe(action.object) + " and builds its index while everything waits",
-             proofs + (parted ? key_by_partitions(action, "PRIMARY KEY") : with_index_before(action, "PRIMARY KEY")));
+  report.add(
+      "adds PRIMARY KEY to " + describe(action.object) + " and builds its index while everything waits",
+      proofs + (parted ? key_by_partitions(action, "PRIMARY KEY") : with_index_before(action, subject, "PRIMARY KEY")));
 }
 
 }  // namespace

@@ -8,7 +8,8 @@ void check_refresh_materialized_view(const Action& action, const Subject&, Repor
   if (action.kind != ActionKind::kMaintenance || action.note != "REFRESH MATERIALIZED VIEW" || action.concurrently)
     return;
   report.add("refreshes " + describe(action.object) + " while its readers wait",
-             "REFRESH MATERIALIZED VIEW CONCURRENTLY " + sql_name(action.object) + ";");
+             "REFRESH MATERIALIZED VIEW CONCURRENTLY " + sql_name(action.object) +
+                 ";  -- needs a unique index on it: CREATE UNIQUE INDEX CONCURRENTLY first, if it has none");
 }
 
 }  // namespace

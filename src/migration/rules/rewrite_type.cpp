@@ -47,6 +47,11 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
               " ...;\n-- then, in a migration of its own\n" + table + " ALTER COLUMN " + name + " TYPE " + action.type +
               ";\n-- and build them again\n-- syzygy:no-transaction\nCREATE INDEX" + beside + " ...;");
     }
+    case TypeWork::kPartitions:
+      return report.add("changes the type of " + part_of(action) +
+                            ", and reads its partitions for their indexes or CHECKs on it while everything waits",
+                        "Drop those in a migration before it, and make them again behind it, partition by partition: "
+                        "indexes CONCURRENTLY, CHECKs NOT VALID.");
     case TypeWork::kChecks: {
       const KnownConstraint* check = subject.schema.check_on(action.object, action.part);
       const std::string its = sql_name(check->name);

@@ -89,7 +89,8 @@ enum class When : std::uint8_t {
 class Done {
  public:
   void note(const Meaning& meaning);
-  // The first that did `kind` to that part of the object; nullptr: none.
+  // The first that did `kind` to that part of the object; nullptr: none. Without a part: dropped it, or copied rows
+  // into it.
   [[nodiscard]] const Action* find(ActionKind kind, const ObjectName& object, std::string_view part) const;
   // As find(), in the transaction at hand.
   [[nodiscard]] bool in_transaction(ActionKind kind, const ObjectName& object, std::string_view part) const;

@@ -21,7 +21,7 @@ void check_unique_scan(const Action& action, const Subject& subject, Report& rep
     return;
   }
   report.add("adds UNIQUE to " + describe(action.object) + " and builds its index while everything waits",
-             parted ? key_by_partitions(action, "UNIQUE") : with_index_before(action, "UNIQUE"));
+             parted ? key_by_partitions(action, "UNIQUE") : with_index_before(action, subject, "UNIQUE"));
 }
 
 }  // namespace

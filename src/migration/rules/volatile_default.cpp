@@ -1,5 +1,6 @@
 #include "migration/rules/rules.h"
 #include "migration/rules/words.h"
+#include "migration/sql/builtins.h"
 
 namespace syzygy {
 namespace {
@@ -11,13 +12,26 @@ DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
   return set != nullptr ? set->front().default_kind : DefaultKind::kNone;
 }
 
+// Every function of the statement gives one value for all rows, by the word of the server or of its own definition.
+bool calls_only_stable(const Subject& subject) {
+  bool own = false;
+  for (const ObjectName& name : subject.meanings[subject.index].names) {
+    if (name.kind != ObjectKind::kFunction) continue;
+    const bool stable = subject.schema.is_stable(name);
+    if (!stable && volatility_of(name.name).value_or(Volatility::kVolatile) == Volatility::kVolatile) return false;
+    own = own || stable;
+  }
+  return own && !subject.in_body;
+}
+
 void check_volatile_default(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kAddColumn) return;
   const DefaultKind of_domain = default_of_domain(subject.schema, action.type);
   const bool own = action.fills_itself || action.default_kind != DefaultKind::kNone;
   const DefaultKind kind = own ? action.default_kind : of_domain;
   if (kind == DefaultKind::kNone || (own && !action.fills_itself)) return;
-  const bool volatile_one = kind == DefaultKind::kVolatile || kind == DefaultKind::kFunction;
+  const bool volatile_one =
+      kind == DefaultKind::kVolatile || (kind == DefaultKind::kFunction && !(own && calls_only_stable(subject)));
   if (!volatile_one && subject.server >= 11) return;
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string column = sql_name(action.part);

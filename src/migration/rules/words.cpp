@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/sql/builtins.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -13,7 +14,8 @@ std::string part_of(const Action& action, std::string_view word) {
 
 std::string sql_name(std::string_view name) {
   const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
-  if (!name.empty() && std::ranges::all_of(name, plain) && (name.front() < '0' || name.front() > '9')) {
+  if (!name.empty() && std::ranges::all_of(name, plain) && (name.front() < '0' || name.front() > '9') &&
+      !is_reserved_word(name)) {
     return std::string(name);
   }
   std::string quoted = "\"";
@@ -58,7 +60,9 @@ std::string concurrently_text(const Subject& subject) {
   Lexer lexer(subject.dialect, subject.statement().text);
   while (const auto token = lexer.next_visible()) {
     if (!token->is("INDEX")) continue;
-    text.insert(token->end(), " CONCURRENTLY");
+    const auto next = [&] { return lexer.next_visible().value_or(Lexeme{}); };
+    const std::size_t end = next().is("IF") && next().is("NOT") ? next().end() : token->end();
+    text.replace(token->end(), end - token->end(), " CONCURRENTLY");
     break;
   }
   return text + ";";
@@ -72,12 +76,20 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
          " NOT VALID;\n-- in a transaction of its own\n" + alter + " VALIDATE CONSTRAINT " + sql_name(name) + ";";
 }
 
-std::string with_index_before(const Action& action, std::string_view constraint) {
+std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint) {
+  if (subject.statement().text.contains("OVERLAPS") || subject.statement().text.contains("without overlaps")) {
+    return "None: PostgreSQL cannot build the index of WITHOUT OVERLAPS beforehand. Add it while the table is small, "
+           "or while no code runs.";
+  }
   const std::string table = sql_name(action.object);
-  const std::string index = sql_name(action.part.empty() ? action.object.name + "_key" : action.part);
-  return "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " + index + " ON " + table + " (" +
-         sql_names(action.columns) + ");\n-- then, in a migration of its own\nALTER TABLE " + table + " ADD " +
-         std::string(constraint) + " USING INDEX " + index + ";";
+  const std::string index = sql_name(action.part.empty() ? servers_name(action) : action.part);
+  std::string columns = " (" + sql_names(action.columns) + ")";
+  if (!action.parts.empty()) columns += " INCLUDE (" + sql_names(action.parts.front().columns) + ")";
+  if (action.constraint == ConstraintKind::kUnique && !action.null_passes) columns += " NULLS NOT DISTINCT";
+  return "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " + index + " ON " + table + columns +
+         ";\n-- then, in a migration of its own\nALTER TABLE " + table + " ADD " + std::string(constraint) +
+         " USING INDEX " + index + (action.deferrable ? " DEFERRABLE" : "") +
+         (action.deferred ? " INITIALLY DEFERRED" : "") + ";";
 }
 
 ObjectName table_of(const Action& action, const Schema& schema) {
@@ -108,7 +120,8 @@ std::string Done::key(ActionKind kind, const ObjectName& object, std::string_vie
 
 void Done::note(const Meaning& meaning) {
   for (const Action& action : meaning.actions) {
-    const bool asked = !action.part.empty() || action.kind == ActionKind::kDrop;
+    const bool asked =
+        !action.part.empty() || action.kind == ActionKind::kDrop || (action.reads_rows && action.found_by.empty());
     if (!asked) continue;
     std::string done = key(action.kind, action.object, action.part);
     if (action.kind == ActionKind::kAddConstraint) held_.insert(done);

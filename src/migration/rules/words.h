@@ -20,7 +20,8 @@ std::string sql_names(const std::vector<std::string>& names);
 
 // The action stands in a DO block, or in a routine that the statement calls or defines.
 bool in_body(const Subject& subject);
-// The statement with CONCURRENTLY behind INDEX, all else as it is written.
+// The statement with CONCURRENTLY behind INDEX and without IF NOT EXISTS, which would hide a failed build; all else as
+// it is written.
 std::string concurrently_text(const Subject& subject);
 // "ALTER TABLE t ADD ... NOT VALID;" and the VALIDATE, with the action's own clause as it is written; `name` is what
 // the server calls the constraint.
@@ -29,7 +30,7 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
 std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset);
 
 // How to add a constraint whose index is built CONCURRENTLY before: `constraint` is UNIQUE or PRIMARY KEY.
-std::string with_index_before(const Action& action, std::string_view constraint);
+std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint);
 
 // The table that an action is about: its object, or what an index or trigger stands on.
 ObjectName table_of(const Action& action, const Schema& schema);

@@ -11,12 +11,25 @@ namespace {
 bool reads_much(const Action& action, const Subject& subject) {
   if (!action.reads_rows) return false;
   const bool of_itself = action.kind == ActionKind::kInsert && action.note == kReadsItself;
-  const auto much = [&](const ObjectName& name) {
-    const bool of_the_server = name.schema == "information_schema" || name.name.starts_with("pg_");
-    return is_relation(name.kind) && !of_the_server && (of_itself || !same_object(name, action.object)) &&
-           !subject.is_new(name) && !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
+  const auto is_large = [&](const ObjectName& name) {
+    return is_relation(name.kind) && !is_of_catalogue(name) && !subject.is_new(name) &&
+           !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
   };
-  return std::ranges::any_of(subject.meanings[subject.index].names, much);
+  if (action.note == kReadsInBody) return is_large(action.object);
+  return std::ranges::any_of(subject.meanings[subject.index].names, [&](const ObjectName& name) {
+    if (!of_itself && same_object(name, action.object)) return false;
+    const auto* const below =
+        subject.schema.kind_of(name) == ObjectKind::kView ? subject.schema.read_by(name) : nullptr;
+    return below != nullptr ? std::ranges::any_of(*below, is_large) : is_large(name);
+  });
+}
+
+// A foreign key locks what it refers to while it checks rows, also those that were just copied into a new table.
+bool checks_copied_rows(const Action& action, const Subject& subject) {
+  if (!adds(action, ConstraintKind::kForeignKey) || action.not_valid) return false;
+  if (!subject.is_new(action.object) || subject.is_new(action.other)) return false;
+  return subject.done.find(ActionKind::kInsert, action.object, "") != nullptr ||
+         subject.done.find(ActionKind::kCreate, action.object, "") != nullptr;
 }
 
 // What takes long, in words; empty: nothing does.
@@ -41,8 +54,12 @@ std::string work_of(const Action& action, const Subject& subject) {
       return "changes rows of " + describe(action.object);
     case ActionKind::kValidateConstraint:
       if (subject.is_new(action.object)) return "";
+      if (const auto* known = subject.schema.constraint(action.object, action.part); known != nullptr && known->valid) {
+        return "";
+      }
       // Else validate-at-once tells it.
-      return weaker && subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)
+      return weaker && subject.in_transaction &&
+                     subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)
                  ? ""
                  : "validates a constraint";
     case ActionKind::kMaintenance:
@@ -53,7 +70,14 @@ std::string work_of(const Action& action, const Subject& subject) {
 }
 
 void check_work_under_lock(const Action& action, const Subject& subject, Report& report) {
-  if (!subject.in_transaction || subject.held < LockMode::kShare) return;
+  if (checks_copied_rows(action, subject)) {
+    return report.add("checks the rows that were copied into " + describe(action.object) +
+                          " while it keeps writes out of " + describe(action.other),
+                      in_body(subject)
+                          ? ""
+                          : not_valid_text(action, subject, action.part.empty() ? servers_name(action) : action.part));
+  }
+  if (subject.held < LockMode::kShare) return;
   const std::string work = work_of(action, subject);
   if (work.empty()) return;
   const Place since = subject.statements[subject.held_since].place;

@@ -1,8 +1,10 @@
 // What happens to the schema, statement by statement.
 #include <algorithm>
 #include <array>
+#include <iterator>
 
 #include "migration/schema/schema.h"
+#include "migration/sql/conditions.h"
 #include "migration/sql/readers.h"
 
 namespace syzygy {
@@ -22,7 +24,12 @@ KnownColumn column_of(const Action& action) {
           .type = action.type,
           .not_null = action.not_null,
           .has_default = action.fills_itself,
-          .collation = action.collation};
+          .collation = action.collation,
+          .constant_default = action.constant_default};
+}
+
+std::array<std::vector<std::string>*, 3> named_by(KnownIndex& index) {
+  return {&index.columns, &index.computed_from, &index.included};
 }
 
 }  // namespace
@@ -42,9 +49,9 @@ void Schema::add(KnownTable table) {
 
 void Schema::add(KnownIndex index) {
   const std::string key = key_of(index.name);
-  if (!indexes_.try_emplace(key, index).second) return;
+  if (indexes_.contains(key)) return;
   objects_.try_emplace(key, Known{.kind = ObjectKind::kIndex});
-  touch(index.table).count_index(index, 1);
+  enter(std::move(index));
 }
 
 void Schema::add_domain(const ObjectName& domain, std::string type, bool constrained) {
@@ -97,6 +104,7 @@ void Schema::apply(const Action& action) {
     case ActionKind::kReplace:
       return create(action);
     case ActionKind::kDrop:
+      revoked_.erase(key_of(action.object));
       if (action.object.kind == ObjectKind::kFunction && !action.type.empty() && exists(action.object)) {
         std::vector<std::string>& left = objects_.at(key_of(action.object)).parts;
         std::erase(left, action.type);
@@ -107,12 +115,17 @@ void Schema::apply(const Action& action) {
       // However new a table is: the rows of one that is put below it are not.
       const bool inherits = action.note == "INHERIT";
       if (inherits) touch(action.object).whole = false;
+      if (!inherits && action.object.kind == ObjectKind::kTable)
+        attach(action.other, action.object, action.default_partition);
       const auto parent = objects_.find(key_of(inherits ? action.other : action.object));
       if (parent != objects_.end() && use_of(inherits ? action.object : action.other) != Use::kNew) {
         parent->second.perhaps = true;
       }
       return;
     }
+    case ActionKind::kDetachPartition:
+      if (action.note != "NO INHERIT") detach(touch(action.other));
+      return;
     case ActionKind::kRename:
       return action.part.empty() ? rename(action) : rename_part(action);
     case ActionKind::kSetSchema:
@@ -122,6 +135,8 @@ void Schema::apply(const Action& action) {
       // Of a rule, or of triggers that are turned off, it is known whose they are.
       if (action.on.name.empty() && action.object.kind != ObjectKind::kTable) assume_anything();
       return;
+    case ActionKind::kRestrict:
+      return action.object.kind == ObjectKind::kPolicy ? create(action) : alter(action);
     case ActionKind::kAddEnumValue:
       if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {
         if (!known->second.parts.empty()) known->second.parts.push_back(action.part);
@@ -148,12 +163,14 @@ void Schema::create(const Action& action) {
   const std::string key = key_of(object);
   const bool routine = object.kind == ObjectKind::kFunction;
   Known known{.kind = object.kind, .migration = migration_, .plan = plan_, .stage = stage_};
+  known.stable = action.default_kind == DefaultKind::kStable;
   known.temporary = action.temporary;
   known.perhaps = action.if_exists || action.kind == ActionKind::kReplace;
   if (const auto found = objects_.find(key); found != objects_.end() && !found->second.gone) {
     Known& old = found->second;
     if (routine && std::ranges::find(old.parts, action.type) == old.parts.end()) {  // one more of that name
       old.parts.push_back(action.type);
+      old.stable = known.stable;
       old.type = action.type;
       old.body = action.parts;
       if (!action.type.empty()) objects_.insert_or_assign(key + action.type, std::move(known));
@@ -162,6 +179,7 @@ void Schema::create(const Action& action) {
     if (action.if_exists) return;
     if (action.kind == ActionKind::kReplace) {
       old.replaced_in = migration_;
+      old.stable = known.stable;
       if (routine) {
         old.type = action.type;
         old.body = action.parts;
@@ -186,24 +204,67 @@ void Schema::create(const Action& action) {
                base != nullptr && !action.type.ends_with("[]")) {
       known.body = base->body;
     }
-    if (!action.parts.empty() || is_constrained_domain(action.type)) {
+    if (is_constrained_domain(action.type)) {
       domains_.insert(object.name);
     } else {
       domains_.erase(object.name);
     }
   }
   objects_.insert_or_assign(key, std::move(known));
-  if (object.kind == ObjectKind::kTable) create_table(action);
-  if (object.kind == ObjectKind::kIndex) {
-    KnownIndex index{.name = object,
-                     .table = action.on,
-                     .columns = action.columns,
-                     .unique = action.constraint == ConstraintKind::kUnique,
-                     .null_passes = action.null_passes,
-                     .computed_from = action.computed_from,
-                     .check = action.check};
-    touch(action.on).count_index(index, 1);
-    indexes_.insert_or_assign(key, std::move(index));
+  if (object.kind == ObjectKind::kTable || object.kind == ObjectKind::kDomain) create_table(action);
+  if (object.kind == ObjectKind::kIndex) create_index(action);
+}
+
+void Schema::create_index(const Action& action) {
+  KnownIndex index{.name = action.object,
+                   .table = action.on,
+                   .columns = action.columns,
+                   .unique = action.constraint == ConstraintKind::kUnique,
+                   .null_passes = action.null_passes,
+                   .computed_from = action.computed_from,
+                   .check = action.check,
+                   .method = action.type};
+  for (const Action& part : action.parts) std::ranges::copy(part.columns, std::back_inserter(index.included));
+  enter(std::move(index));
+}
+
+void Schema::enter(KnownIndex index) {
+  const std::string key = key_of(index.name);
+  KnownTable& table = touch(index.table);
+  table.count_index(index, 1);
+  for (const auto* columns : named_by(index)) {
+    for (const std::string& column : *columns) table.indexed[column].keys.push_back(key);
+  }
+  indexes_.insert_or_assign(key, std::move(index));
+}
+
+std::vector<KnownIndex> Schema::take_indexes(KnownTable& table, const std::string& column) {
+  std::vector<KnownIndex> taken;
+  KnownTable::Indexes* const its = look_up(table.indexed, column);
+  if (its == nullptr) return taken;
+  const auto has_it = [&](const auto* columns) { return std::ranges::find(*columns, column) != columns->end(); };
+  for (const std::string& key : std::exchange(its->keys, {})) {
+    const auto found = indexes_.find(key);
+    if (found == indexes_.end() || !same_object(found->second.table, table.name)) continue;
+    if (std::ranges::none_of(named_by(found->second), has_it)) continue;
+    table.count_index(found->second, -1);
+    taken.push_back(std::move(indexes_.extract(found).mapped()));
+  }
+  return taken;
+}
+
+std::vector<KnownIndex> Schema::take_indexes(KnownTable& table) {
+  std::vector<KnownIndex> taken;
+  for (const auto& [column, its] : table.indexed)
+    std::ranges::move(take_indexes(table, column), std::back_inserter(taken));
+  return taken;
+}
+
+void Schema::lose(std::vector<KnownIndex> indexes) {
+  for (KnownIndex& index : indexes) {
+    const std::string key = key_of(index.name);
+    objects_[key].gone = true;
+    former_indexes_.insert_or_assign(key, std::move(index));
   }
 }
 
@@ -224,6 +285,7 @@ void Schema::create_table(const Action& action) {
     }
   }
   tables_.insert_or_assign(key_of(action.object), std::move(table));
+  if (action.note == "PARTITION OF") attach(action.object, action.other, action.default_partition);
   for (const Action& part : action.parts) alter(part);
 }
 
@@ -248,7 +310,10 @@ void Schema::drop(const ObjectName& object) {
     }
     indexes_.erase(index);
   }
-  tables_.erase(key);
+  if (auto table = tables_.extract(key)) {
+    detach(table.mapped());
+    lose(take_indexes(table.mapped()));
+  }
 }
 
 void Schema::rename(const Action& action) {
@@ -257,6 +322,7 @@ void Schema::rename(const Action& action) {
   const std::string from = key_of(action.object);
   const std::string to = key_of(renamed);
   if (from == to) return;
+  revoked_.erase(from);
   Known moved{.kind = action.object.kind};
   if (const auto known = objects_.find(from); known != objects_.end()) {
     if (!known->second.gone) moved = known->second;
@@ -266,17 +332,30 @@ void Schema::rename(const Action& action) {
   objects_.insert_or_assign(to, std::move(moved));
   if (is_relation(renamed.kind)) {
     if (auto table = tables_.extract(from)) {
+      std::vector<KnownIndex> indexes = take_indexes(table.mapped());
+      const ObjectName parent = table.mapped().parent;
+      const bool as_default = detach(table.mapped());
+      for (const std::string& partition : table.mapped().partitions) {
+        if (const auto one = tables_.find(partition); one != tables_.end()) one->second.parent = renamed;
+      }
       table.key() = to;
       table.mapped().name = renamed;
       for (const auto& [name, column] : table.mapped().columns) note_type(to, column);
       tables_.erase(to);
       tables_.insert(std::move(table));
+      if (!parent.name.empty()) attach(renamed, parent, as_default);
+      for (KnownIndex& index : indexes) {  // they move into its schema with it
+        auto known = objects_.extract(key_of(index.name));
+        index.table = renamed;
+        index.name.schema = renamed.schema;
+        if (known) objects_.insert_or_assign(key_of(index.name), std::move(known.mapped()));
+        enter(std::move(index));
+      }
     }
     if (auto index = indexes_.extract(from)) {
-      index.key() = to;
+      touch(index.mapped().table).count_index(index.mapped(), -1);
       index.mapped().name = renamed;
-      indexes_.erase(to);
-      indexes_.insert(std::move(index));
+      enter(std::move(index.mapped()));
     }
   }
   if (renamed.kind == ObjectKind::kType || renamed.kind == ObjectKind::kDomain) {
@@ -304,10 +383,8 @@ void Schema::retype(const ObjectName& was, const ObjectName& is) {
 }
 
 void Schema::rename_part(const Action& action) {
-  if (action.object.kind == ObjectKind::kType) {
-    const auto known = objects_.find(key_of(action.object));
-    if (known != objects_.end()) std::ranges::replace(known->second.parts, action.part, action.new_name);
-    return;
+  if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {  // of an enum, of a view
+    std::ranges::replace(known->second.parts, action.part, action.new_name);
   }
   const auto found = tables_.find(key_of(action.object));
   if (found == tables_.end()) return;
@@ -325,9 +402,12 @@ void Schema::rename_part(const Action& action) {
     note_type(found->first, column.mapped());
     table.columns.insert(std::move(column));
   }
-  if (auto count = table.indexed.extract(action.part)) {
-    count.key() = action.new_name;
-    table.indexed.insert(std::move(count));
+  std::vector<KnownIndex> indexes = take_indexes(table, action.part);
+  if (auto count = table.indexed.extract(action.part)) table.indexed[action.new_name] = std::move(count.mapped());
+  for (KnownIndex& index : indexes) {
+    for (auto* columns : named_by(index)) std::ranges::replace(*columns, action.part, action.new_name);
+    index.check = with_column_renamed(std::move(index.check), action.part, action.new_name);
+    enter(std::move(index));
   }
   auto theirs = table.on_column.extract(action.part);
   if (!theirs) return;
@@ -335,7 +415,7 @@ void Schema::rename_part(const Action& action) {
     KnownConstraint& constraint = table.constraints.at(name);
     std::ranges::replace(constraint.columns, action.part, action.new_name);
     if (constraint.only_not_null == action.part) constraint.only_not_null = action.new_name;
-    constraint.check.clear();  // speaks of the old name
+    constraint.check = with_column_renamed(std::move(constraint.check), action.part, action.new_name);
   }
   theirs.key() = action.new_name;
   table.on_column.insert(std::move(theirs));
@@ -343,11 +423,59 @@ void Schema::rename_part(const Action& action) {
 
 void Schema::alter(const Action& action) {
   const ObjectName& object = action.object;
-  const bool constrains = action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
-  if (object.kind == ObjectKind::kDomain && constrains) domains_.insert(object.name);
+  if (object.kind == ObjectKind::kDomain) return alter_domain(action);
+  if (action.on.kind == ObjectKind::kFunction) return note_rights(action);
+  if (object.kind == ObjectKind::kFunction && action.default_kind != DefaultKind::kNone && exists(object)) {
+    objects_.at(key_of(object)).stable = action.default_kind == DefaultKind::kStable;
+  }
+  if (object.kind == ObjectKind::kTable && !object.name.empty()) alter_table(action);
+}
+
+void Schema::note_rights(const Action& action) {
+  const std::string key = key_of(action.on);
+  if (action.note == kRevokes) {
+    for (const std::string& role : action.roles) revoked_[key].emplace(action.type, role);
+  } else if (action.on.name.empty()) {  // to all of a schema
+    revoked_.clear();
+  } else if (const auto its = revoked_.find(key); its != revoked_.end()) {
+    std::erase_if(its->second, [&](const auto& one) { return std::ranges::count(action.roles, one.second) > 0; });
+  }
+}
+
+// As a table of one column.
+void Schema::alter_domain(const Action& action) {
+  const ObjectName& domain = action.object;
   const bool defaults = action.kind == ActionKind::kSetDefault || action.kind == ActionKind::kDropDefault;
-  if (object.kind == ObjectKind::kDomain && defaults && exists(object)) objects_.at(key_of(object)).body = {action};
-  if (object.kind != ObjectKind::kTable || object.name.empty()) return;
+  if (defaults && exists(domain)) objects_.at(key_of(domain)).body = {action};
+  KnownTable& its = touch(domain);
+  if (action.kind == ActionKind::kSetNotNull) its.add(KnownColumn{.name = "value", .not_null = true});
+  if (action.kind == ActionKind::kDropNotNull) its.columns.clear();
+  if (action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kDropConstraint) alter_table(action);
+  const Known* known = find(key_of(domain));
+  if (!its.columns.empty() || !its.constraints.empty()) {
+    domains_.insert(domain.name);
+  } else if (its.whole && known != nullptr && !is_constrained_domain(known->type)) {
+    domains_.erase(domain.name);
+  }
+}
+
+void Schema::attach(const ObjectName& partition, const ObjectName& parent, bool as_default) {
+  touch(partition).parent = parent;
+  touch(parent).partitions.insert(key_of(partition));
+  if (as_default) touch(parent).default_partition = key_of(partition);
+}
+
+bool Schema::detach(KnownTable& partition) {
+  const auto parent = tables_.find(key_of(std::exchange(partition.parent, {})));
+  if (parent == tables_.end()) return false;
+  parent->second.partitions.erase(key_of(partition.name));
+  const bool was_default = parent->second.default_partition == key_of(partition.name);
+  if (was_default) parent->second.default_partition.clear();
+  return was_default;
+}
+
+void Schema::alter_table(const Action& action) {
+  const ObjectName& object = action.object;
   const auto column = [&]() -> KnownColumn* {
     const auto table = tables_.find(key_of(object));
     return table != tables_.end() ? look_up(table->second.columns, action.part) : nullptr;
@@ -363,12 +491,19 @@ void Schema::alter(const Action& action) {
       added.since = migration_;
       const Known* made = find(key_of(object));
       added.perhaps = action.if_exists && (!table.whole || (made != nullptr && made->perhaps));
+      if (action.serial || action.identity) {
+        Action sequence;
+        sequence.object = {ObjectKind::kSequence, object.schema, servers_name({object.name, action.part, "seq"})};
+        sequence.if_exists = true;  // where that name is taken, the server chooses another one
+        create(sequence);
+      }
       note_type(key_of(object), added);
       table.add(std::move(added));
       for (const Action& part : action.parts) alter(part);
       return;
     }
     case ActionKind::kDropColumn:
+      lose(take_indexes(touch(object), action.part));
       return touch(object).remove_column(action.part);
     case ActionKind::kAlterColumnType:
       if (KnownColumn* known = column()) {
@@ -392,6 +527,7 @@ void Schema::alter(const Action& action) {
         const bool sets = action.kind == ActionKind::kSetDefault;
         if (sets && !known->has_default) known->default_since = migration_;
         known->has_default = sets;
+        known->constant_default = false;
       }
       return;
     case ActionKind::kAddConstraint: {
@@ -408,6 +544,7 @@ void Schema::alter(const Action& action) {
       if (const KnownIndex* taken =
               action.using_index.empty() ? nullptr : index({ObjectKind::kIndex, object.schema, action.using_index})) {
         added.columns = taken->columns;
+        if (action.part.empty()) added.name = action.using_index;
       }
       KnownTable& table = touch(object);
       if (action.constraint == ConstraintKind::kPrimaryKey) {
@@ -423,6 +560,13 @@ void Schema::alter(const Action& action) {
       if (known == nullptr || known->since != migration_) {
         table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
       }
+      // One that was added USING INDEX takes that along.
+      if (const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, object.schema, action.part}) : nullptr;
+          its != nullptr && its->unique && known->kind != ConstraintKind::kCheck &&
+          known->kind != ConstraintKind::kForeignKey) {
+        table.count_index(*its, -1);
+        lose({std::move(indexes_.extract(key_of(its->name)).mapped())});
+      }
       return table.remove_constraint(action.part);
     }
     case ActionKind::kValidateConstraint:
@@ -431,6 +575,10 @@ void Schema::alter(const Action& action) {
     case ActionKind::kRestrict:
     case ActionKind::kGrant:
       if (action.new_name == "ENABLE") touch(object).row_security = action.kind == ActionKind::kRestrict;
+      if (action.new_name == "FORCE") touch(object).forces_row_security = action.kind == ActionKind::kRestrict;
+      return;
+    case ActionKind::kInsert:
+      if (action.note == kSpellsRows && touch(object).seeded_in == 0) touch(object).seeded_in = migration_;
       return;
     default:
       return;

@@ -25,6 +25,7 @@ struct KnownColumn {
   std::size_t nullable_since = 0;             // the migration that dropped its NOT NULL
   std::size_t default_since = 0;              // the migration that gave it a default, where it had none
   bool perhaps = false;                       // added IF NOT EXISTS to a table of which not all is known
+  bool constant_default = false;              // it was added with one, and has that still
 };
 
 struct KnownConstraint {
@@ -47,7 +48,9 @@ struct KnownIndex {
   bool unique = false;
   bool null_passes = true;
   std::vector<std::string> computed_from = {};
-  std::string check = {};  // its WHERE
+  std::string check = {};                  // its WHERE
+  std::vector<std::string> included = {};  // INCLUDE
+  std::string method = {};                 // "btree"
 };
 
 struct KnownTable {
@@ -56,9 +59,14 @@ struct KnownTable {
   std::map<std::string, KnownConstraint, std::less<>> constraints = {};
   bool partitioned = false;
   std::vector<std::string> placed_by = {};  // of a partitioned table: its columns that say which partition
+  std::set<std::string> partitions = {};    // by key_of()
+  std::string default_partition = {};       // one of them
+  ObjectName parent = {};                   // of a partition
   std::optional<std::int64_t> bytes = {};   // with its indexes; only the catalogue knows it
   bool whole = true;                        // false: others created it, and only what migrations did to it is known
   bool row_security = false;
+  bool forces_row_security = false;
+  std::size_t seeded_in = 0;  // the first migration that spelled out rows of it
 
   [[nodiscard]] const KnownColumn* column(std::string_view name) const;
   void add(KnownColumn column);
@@ -75,6 +83,8 @@ struct KnownTable {
     int all = 0;
     int unique = 0;    // on nothing but this column
     int computed = 0;  // with an expression or a WHERE: built anew whenever the type of one of their columns changes
+    // The keys of all that ever named the column: whoever reads them looks whether they still do.
+    std::vector<std::string> keys = {};
   };
   std::map<std::string, Indexes, std::less<>> indexed = {};  // by column, or "" for an expression
   // By the migration `dropped_in`; unique indexes, too.

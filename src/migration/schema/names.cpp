@@ -58,7 +58,9 @@ std::string servers_name(const Action& constraint) {
       words.emplace_back("pkey");
       return servers_name(words);
     case ConstraintKind::kCheck:
-      if (constraint.columns.size() == 1) words.push_back(constraint.columns.front());
+      if (constraint.columns.size() == 1 && constraint.object.kind != ObjectKind::kDomain) {
+        words.push_back(constraint.columns.front());
+      }
       words.emplace_back("check");
       return servers_name(words);
     default:

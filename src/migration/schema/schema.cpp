@@ -51,6 +51,51 @@ const KnownIndex* Schema::index(const ObjectName& name) const {
   return found != indexes_.end() ? &found->second : nullptr;
 }
 
+const KnownIndex* Schema::former_index(const ObjectName& name) const {
+  const auto found = former_indexes_.find(key_of(name));
+  return found != former_indexes_.end() ? &found->second : nullptr;
+}
+
+std::vector<const KnownTable*> Schema::partitions_of(const ObjectName& name) const {
+  std::vector<const KnownTable*> found;
+  const KnownTable* parent = find_table(name);
+  if (parent == nullptr) return found;
+  for (const std::string& key : parent->partitions) {
+    if (const auto one = tables_.find(key); one != tables_.end()) found.push_back(&one->second);
+  }
+  return found;
+}
+
+const KnownTable* Schema::default_partition_of(const ObjectName& name) const {
+  const KnownTable* parent = find_table(name);
+  const auto found = parent != nullptr ? tables_.find(parent->default_partition) : tables_.end();
+  return found != tables_.end() ? &found->second : nullptr;
+}
+
+bool Schema::has_index_like(const KnownTable& table, const Action& created) const {
+  const auto* const its = created.columns.empty() ? nullptr : look_up(table.indexed, created.columns.front());
+  if (its == nullptr || std::ranges::find(created.columns, "") != created.columns.end()) return false;
+  return std::ranges::any_of(its->keys, [&](const std::string& key) {
+    const auto found = indexes_.find(key);
+    if (found == indexes_.end()) return false;
+    const KnownIndex& one = found->second;
+    return same_object(one.table, table.name) && one.columns == created.columns && one.check == created.check &&
+           one.method == created.type && one.included.size() == created.parts.size() &&
+           one.unique == (created.constraint == ConstraintKind::kUnique);
+  });
+}
+
+bool Schema::is_stable(const ObjectName& routine) const {
+  return body_of(routine) != nullptr && find(key_of(routine))->stable;
+}
+
+bool Schema::is_revoked(const Action& revoke) const {
+  const auto found = revoked_.find(key_of(revoke.on));
+  return found != revoked_.end() && std::ranges::all_of(revoke.roles, [&](const std::string& role) {
+           return found->second.contains({revoke.type, role});
+         });
+}
+
 bool Schema::is_indexed(const ObjectName& name, std::string_view column) const {
   const KnownTable* found = find_table(name);
   if (found == nullptr) return false;
@@ -157,6 +202,22 @@ bool Schema::may_exist(const ObjectName& object) const {
   if (object.name.empty() || others_ == Others::kAnything || objects_.contains(key_of(object))) return true;
   const bool listed = object.kind == ObjectKind::kTable || object.kind == ObjectKind::kIndex;
   return others_ == Others::kNoTables && !listed;
+}
+
+bool Schema::may_exist(const Action& dropped) const {
+  if (others_ != Others::kNothing || dropped.object.kind != ObjectKind::kPolicy) return may_exist(dropped.object);
+  if (objects_.contains(key_of(dropped.object) + detail_of(dropped))) return true;
+  // Whose it is, is not followed through a new name of its own or of its table.
+  const auto was_renamed = [&](const ObjectName& name) {
+    const auto known = objects_.find(key_of(name));
+    return known != objects_.end() && known->second.renamed_in != 0;
+  };
+  return was_renamed(dropped.object) || was_renamed(dropped.on);
+}
+
+bool Schema::is_own(const ObjectName& relation) const {
+  const Known* known = is_relation(relation.kind) ? find(key_of(relation)) : nullptr;
+  return known != nullptr && known->migration != 0 && !known->perhaps;
 }
 
 bool Schema::is_new(const ObjectName& object) const {

@@ -47,7 +47,10 @@ class Schema {
   void add(KnownIndex index);
   void add_domain(const ObjectName& domain, std::string type, bool constrained);
   // What may be there though no migration made it: by default nothing is.
-  void assume_anything() { others_ = Others::kAnything; }
+  void assume_anything() {
+    others_ = Others::kAnything;
+    revoked_.clear();
+  }
   void assume_all_tables_known() { others_ = Others::kNoTables; }
 
   // Nullptr where it is not known how it was created; column() and constraint() know what was done to it since.
@@ -55,6 +58,13 @@ class Schema {
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;
+  // The one of that name that went with its table or column.
+  [[nodiscard]] const KnownIndex* former_index(const ObjectName& name) const;
+  // Those that migrations have put below the table; this takes as long as they are many.
+  [[nodiscard]] std::vector<const KnownTable*> partitions_of(const ObjectName& table) const;
+  [[nodiscard]] const KnownTable* default_partition_of(const ObjectName& table) const;
+  // The table has an index on the same columns as the one that is created, for the same rows and as unique.
+  [[nodiscard]] bool has_index_like(const KnownTable& table, const Action& created) const;
   // An index, a key or a uniqueness is known to stand on the column, or on an expression that names it.
   [[nodiscard]] bool is_indexed(const ObjectName& table, std::string_view column) const;
   // An index on it that is built anew when its type changes, though nothing else is.
@@ -73,6 +83,10 @@ class Schema {
   [[nodiscard]] bool is_small(const ObjectName& table) const;
   // What the body of a routine does, or the default of a domain; nullptr: no migration said it.
   [[nodiscard]] const std::vector<Action>* body_of(const ObjectName& routine) const;
+  // The one routine of that name says STABLE or IMMUTABLE.
+  [[nodiscard]] bool is_stable(const ObjectName& routine) const;
+  // A REVOKE on a routine takes nothing that an earlier one has not taken.
+  [[nodiscard]] bool is_revoked(const Action& revoke) const;
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
 
@@ -84,6 +98,9 @@ class Schema {
   [[nodiscard]] ObjectKind kind_of(const ObjectName& object) const;  // of a relation that exists; else as it says
   // A DROP ... IF EXISTS of it may hit something.
   [[nodiscard]] bool may_exist(const ObjectName& object) const;
+  [[nodiscard]] bool may_exist(const Action& dropped) const;  // a policy: on that table
+  // A relation that a migration has created without IF NOT EXISTS: it has no past that the directory does not tell.
+  [[nodiscard]] bool is_own(const ObjectName& relation) const;
 
   // Nobody uses it yet: this migration created it, or one before it in the same plan and stage; or it is temporary.
   [[nodiscard]] bool is_new(const ObjectName& object) const;
@@ -114,6 +131,7 @@ class Schema {
     bool temporary = false;
     bool perhaps = false;
     bool gone = false;
+    bool stable = false;
     std::size_t renamed_in = 0;
     std::size_t replaced_in = 0;
     std::vector<Action> body = {};
@@ -130,19 +148,33 @@ class Schema {
   KnownTable& touch(const ObjectName& name);  // known from now on, if only in part
   void create(const Action& action);
   void create_table(const Action& action);
+  void create_index(const Action& action);
+  void enter(KnownIndex index);
+  // Those that name the column are known no more, until they are entered again.
+  std::vector<KnownIndex> take_indexes(KnownTable& table, const std::string& column);
+  std::vector<KnownIndex> take_indexes(KnownTable& table);
+  void lose(std::vector<KnownIndex> indexes);
   void drop(const ObjectName& object);
   void rename(const Action& action);
   void rename_part(const Action& action);
   void alter(const Action& action);
+  void alter_table(const Action& action);
+  void alter_domain(const Action& action);
+  void note_rights(const Action& action);
+  void attach(const ObjectName& partition, const ObjectName& parent, bool as_default);
+  bool detach(KnownTable& partition);  // true: it was the default one
   void retype(const ObjectName& was, const ObjectName& is);
   void note_type(const std::string& key, const KnownColumn& column);
 
-  std::unordered_map<std::string, Known> objects_;  // by key_of(); a routine also with what it takes
-  std::unordered_map<std::string, KnownTable> tables_;
+  std::unordered_map<std::string, Known> objects_;      // by key_of(); a routine also with what it takes
+  std::unordered_map<std::string, KnownTable> tables_;  // and domains, for their constraints
   std::unordered_map<std::string, KnownIndex> indexes_;
+  std::unordered_map<std::string, KnownIndex> former_indexes_;
   // Columns of types that are not PostgreSQL's own: by the type's name -> table's key and column.
   std::unordered_map<std::string, std::vector<std::pair<std::string, std::string>>> typed_;
   std::set<std::string, std::less<>> domains_;  // those with constraints
+  // By routine: what it takes, and a role that may not call it.
+  std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
   Others others_ = Others::kNothing;
   std::size_t migration_ = 1;
   std::size_t plan_ = 0;

@@ -171,7 +171,7 @@ class OwnCalls {
     if (++looked_ > kCallsMax) return true;
     const auto changes = [&](const Action& inner) {
       if (inner.kind != ActionKind::kOpaque || inner.object.kind != ObjectKind::kFunction) {
-        return inner.kind != ActionKind::kSession;
+        return inner.kind != ActionKind::kSession && inner.kind != ActionKind::kSelect;
       }
       return !same_object(inner.object, function) && may_change(inner.object);
     };

@@ -38,6 +38,7 @@ std::string_view plain_name(std::string_view name) {
        {"boolean", "bool"},
        {"real", "float4"},
        {"double precision", "float8"}}};
+  if (name.ends_with(".citext")) return "citext";  // wherever its extension was put
   const auto found = std::ranges::find(kSame, name, &std::pair<std::string_view, std::string_view>::first);
   return found != kSame.end() ? found->second : name;
 }
@@ -128,6 +129,7 @@ TypeChange type_change(std::string_view from_spelled, std::string_view to_spelle
     return change;
   }
   if (from.name == "bit" && to.name == "varbit" && !to.first) return {.reindexes = true};
+  if (from.name == "bit" && to.name == "varbit") return {.rewrites = true, .narrows = !grows(from.first, to.first)};
   if (from.name == "xml" && is_text(to.name) && !to.first) return {.alike = false};
   // citext is stored as text is, and compares otherwise.
   if ((from.name == "citext" && is_text(to.name) && !to.first) || (to.name == "citext" && is_text(from.name))) {
@@ -219,6 +221,15 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   if (collates && (indexed || schema.table(action.object) == nullptr)) return TypeWork::kSortedIndexes;
   if (change.reindexes && indexed) return TypeWork::kIndexes;
   if (schema.is_computed_with(action.object, action.part)) return TypeWork::kComputedIndexes;
+  const KnownTable* table = schema.table(action.object);
+  if (table != nullptr && table->partitioned && indexed) return TypeWork::kPartitions;
+  for (const KnownTable* partition : schema.partitions_of(action.object)) {
+    const bool reindexes = (collates || change.reindexes) && schema.is_indexed(partition->name, action.part);
+    if (reindexes || schema.is_computed_with(partition->name, action.part) ||
+        schema.check_on(partition->name, action.part) != nullptr) {
+      return TypeWork::kPartitions;
+    }
+  }
   return schema.check_on(action.object, action.part) != nullptr ? TypeWork::kChecks : TypeWork::kNone;
 }
 

@@ -30,6 +30,7 @@ enum class TypeWork : std::uint8_t {
   kSortedIndexes,    // every index on the column is: it has another collation
   kIndexes,          // every index on the column is: its values compare otherwise
   kComputedIndexes,  // its indexes with an expression or a WHERE are
+  kPartitions,       // its partitions are read: for any index of the table on it, or for what they have of their own
   kChecks,           // its CHECKs are checked for every row
 };
 // As far as the schema knows the column. `utc`: the session's TimeZone is UTC.

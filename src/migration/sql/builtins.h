@@ -23,4 +23,7 @@ std::optional<Volatility> volatility_of(std::string_view name);
 // All that are known.
 std::span<const std::string_view> functions_of(Volatility volatility);
 
+// Without quotes PostgreSQL does not take it as the name of a table or column.
+bool is_reserved_word(std::string_view name);
+
 }  // namespace syzygy

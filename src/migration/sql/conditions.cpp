@@ -236,6 +236,20 @@ bool implies(const std::string& stands, const std::string& wanted) {
   return a && b && Comparison().implies(a->root(), b->root());
 }
 
+std::string with_column_renamed(std::string condition, std::string_view from, std::string_view to) {
+  const auto reference = [](std::string_view column) {
+    std::string text = R"({"fields":[{"String":{"sval":)";
+    quote(column, text);
+    return text + "}}]";
+  };
+  const std::string was = reference(from);
+  const std::string is = reference(to);
+  for (auto at = condition.find(was); at != std::string::npos; at = condition.find(was, at + is.size())) {
+    condition.replace(at, was.size(), is);
+  }
+  return condition;
+}
+
 bool keeps_null_out(const std::string& condition, std::string_view column) {
   if (!condition.contains("IS_NOT_NULL")) return false;
   const auto tree = JsonTree::read(condition, kTextDepthMax);

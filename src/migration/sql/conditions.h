@@ -18,5 +18,7 @@ std::string condition_text(const JsonValue& expression);
 bool implies(const std::string& stands, const std::string& wanted);
 // It says "column IS NOT NULL", alone or within AND.
 bool keeps_null_out(const std::string& condition, std::string_view column);
+// The same condition after RENAME COLUMN.
+std::string with_column_renamed(std::string condition, std::string_view from, std::string_view to);
 
 }  // namespace syzygy

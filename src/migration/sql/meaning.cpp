@@ -37,6 +37,8 @@ std::vector<const Action*> in_order(const Meaning& meaning) {
         return 1;
       case ActionKind::kAddColumn:
         return 2;
+      case ActionKind::kValidateConstraint:  // under the strongest lock of all the others
+        return 4;
       default:
         return 3;
     }
@@ -49,6 +51,10 @@ std::vector<const Action*> in_order(const Meaning& meaning) {
 
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action) {
   return Clauses(dialect, statement).begin_of(action);
+}
+
+bool is_of_catalogue(const ObjectName& relation) {
+  return relation.schema == "information_schema" || relation.name.starts_with("pg_");
 }
 
 std::string_view to_string(ObjectKind kind) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "migration/sql/dialect.h"
 
 namespace syzygy {
@@ -99,7 +100,7 @@ struct Action {
   std::string part;  // the column, constraint or enum value of the object
   std::string new_name;
   std::string type;  // of an added or altered column: "varchar(20)", "public.mood"; what a domain is made of; of a
-                     // function: "(int4,text)", or empty where DROP does not say
+                     // function: "(int4,text)", or empty where DROP does not say; an index's method
   ConstraintKind constraint = ConstraintKind::kNone;  // added; of a column or an index: kUnique, kPrimaryKey ...
   bool not_null = false;                              // the added column takes no NULL
   bool fills_itself = false;  // the added column has a value without being named: DEFAULT, identity, serial, generated
@@ -107,23 +108,28 @@ struct Action {
   bool converts = false;          // ALTER TYPE ... USING
   std::string collation;          // of an added or altered column: COLLATE
   bool not_valid = false;
+  bool deferrable = false;
+  bool deferred = false;           // INITIALLY
+  bool default_partition = false;  // the one that is created or attached
   bool concurrently = false;
   bool temporary = false;
   bool if_exists = false;    // IF EXISTS, IF NOT EXISTS
   bool cascade = false;      // CASCADE; of a foreign key: its rows follow the rows that they refer to
   bool whole_table = false;  // UPDATE, DELETE without WHERE
-  DefaultKind default_kind = DefaultKind::kNone;  // of an added column, or the one that is set
-  bool generated = false;                         // the added column is GENERATED ALWAYS AS (...) STORED
-  bool identity = false;                          // the added column, or what is set, is an identity
-  bool serial = false;                            // the added column's type is serial, bigserial, smallserial
-  std::vector<std::string> columns;               // of a constraint or an index; "" stands for an expression; of a
-                                                  // CHECK those that it names; a view's, where they are known; an
-                                                  // enum's values; the schemas of SET search_path
-  bool null_passes = false;                       // a CHECK: holds where all of `columns` are NULL; a foreign key or a
-                                                  // uniqueness: where one of them is
-  std::string only_not_null;                      // the column c of CHECK (c IS NOT NULL), where that is all of it
-  std::string check;                              // a CHECK's condition, or an index's WHERE, as implies() reads it
-  std::vector<std::string> found_by;              // the columns that the WHERE over one table compares with constants
+  DefaultKind default_kind =
+      DefaultKind::kNone;              // of an added column, or the one that is set; what a routine says of itself
+  bool generated = false;              // the added column is GENERATED ALWAYS AS (...) STORED
+  bool identity = false;               // the added column, or what is set, is an identity
+  bool serial = false;                 // the added column's type is serial, bigserial, smallserial
+  std::vector<std::string> columns;    // of a constraint or an index; "" stands for an expression; of a
+                                       // CHECK those that it names; a view's, where they are known; an
+                                       // enum's values; the schemas of SET search_path
+  bool null_passes = false;            // a CHECK: holds where all of `columns` are NULL; a foreign key or a
+                                       // uniqueness: where one of them is
+  std::vector<std::string> spared_by;  // it holds, too, where any of these is NULL: c IS NULL OR ..., UNIQUE (lower(c))
+  std::string only_not_null;           // the column c of CHECK (c IS NOT NULL), where that is all of it
+  std::string check;                   // a CHECK's condition, or an index's WHERE, as implies() reads it
+  std::vector<std::string> found_by;   // the columns that the WHERE over one table compares with constants
   std::vector<std::string> computed_from;  // the columns that PARTITION BY names, or an index's expressions and WHERE
   std::vector<std::string> casts;          // the types through which USING takes a column to its new one
   std::vector<std::string> roles;          // who gets or loses rights; "": PUBLIC
@@ -163,9 +169,16 @@ Meaning read_meaning(Dialect dialect, std::string_view statement);
 // stands on them, however its commands are written.
 std::vector<const Action*> in_order(const Meaning& meaning);
 
+// The columns that a query, an UPDATE, a DELETE or a policy of PostgreSQL names, of whichever relation. Nullopt: it may
+// look at all of them (*, a whole row, NATURAL JOIN), or it is another statement.
+std::optional<std::vector<std::string>> columns_named_by(std::string_view statement);
+
 // The byte of the statement at which the action's own clause begins: the n-th command of an ALTER TABLE, the n-th
 // object of a DROP; 0 where it is the whole statement.
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action);
+
+// pg_class, information_schema.columns ...
+bool is_of_catalogue(const ObjectName& relation);
 
 // "table public.users"; "index users_email"
 std::string describe(const ObjectName& object);

@@ -150,7 +150,7 @@ std::string not_enforced(const Stop& stop) {
     first = open - 2;
   }
   if (first > 2 && stop.is(first - 2, "CONSTRAINT")) first -= 2;
-  return stop.is(first - 1, "ADD") ? stop.replaced(first - 1, at + 1, "SET (fillfactor = 100)")
+  return stop.is(first - 1, "ADD") ? stop.replaced(first - 1, at + 1, "RESET (fillfactor)")
                                    : stop.replaced(first, at + 1);
 }
 
@@ -222,6 +222,7 @@ constexpr std::array kSigns = {
     Sign{"", "MERGE", "MATCHED", "BY", 17, "MERGE ... WHEN NOT MATCHED BY SOURCE", not_matched_by},
     Sign{"", "", "RETURNING", "WITH", 18, "RETURNING WITH (OLD AS ...)", without_parentheses_behind},
     Sign{"CREATE", "TABLE", "", "STORAGE", 16, "STORAGE of a column in CREATE TABLE", without_two},
+    Sign{"ALTER", "ADD", "", "STORAGE", 16, "STORAGE of a column in ADD COLUMN", without_two},
     Sign{"CREATE", "STATISTICS", "STATISTICS", "ON", 16, "CREATE STATISTICS without a name", named},
     Sign{"ALTER", "TABLE", "SET", "EXPRESSION", 17, kSetExpression, set_expression},
     Sign{"ALTER", "", "STORAGE", "DEFAULT", 16, "SET STORAGE DEFAULT", default_storage},

@@ -25,6 +25,16 @@ inline constexpr std::string_view kCommentsColumn = "COMMENT ON COLUMN";
 
 // Action::note of an INSERT ... SELECT FROM the same table.
 inline constexpr std::string_view kReadsItself = "FROM ITSELF";
+// Of one that only adds rows, and reads none for it: VALUES.
+inline constexpr std::string_view kSpellsRows = "VALUES";
+// Of a SELECT that calls nextval() or setval().
+inline constexpr std::string_view kMovesSequence = "MOVES SEQUENCE";
+// Of what a body reads: one kSelect for each relation, with the words of its query in `columns`.
+inline constexpr std::string_view kReadsInBody = "READ IN A BODY";
+// Of ALTER FUNCTION ... SECURITY DEFINER.
+inline constexpr std::string_view kRunsAsOwner = "SECURITY DEFINER";
+// Of a REVOKE that takes the rights themselves, not only their GRANT OPTION.
+inline constexpr std::string_view kRevokes = "revokes rights";
 
 // Action::part of a setting that ends with its transaction.
 inline constexpr std::string_view kSetLocal = "LOCAL";

@@ -183,8 +183,15 @@ Action read_data(Tokens& tokens) {
     if (depth > 0) continue;
     if (token.is("SELECT") || token.is("VALUES")) return sqlite_action(ActionKind::kSelect);
     if (token.is("INSERT") || token.is("REPLACE")) {
-      while (!tokens.at_end() && !tokens.accept("INTO")) tokens.take();
-      return sqlite_action(ActionKind::kInsert, tokens.object(ObjectKind::kTable));
+      bool spells = token.is("INSERT");
+      while (!tokens.at_end() && !tokens.accept("INTO")) spells = !tokens.take().is("REPLACE") && spells;
+      Action action = sqlite_action(ActionKind::kInsert, tokens.object(ObjectKind::kTable));
+      while (spells && !tokens.at_end()) {
+        const Lexeme next = tokens.take();
+        spells = !next.is("SELECT") && !next.is("UPDATE");
+      }
+      if (spells) action.note = kSpellsRows;
+      return action;
     }
     if (token.is("UPDATE")) {
       if (tokens.accept("OR")) tokens.take();

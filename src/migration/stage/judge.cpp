@@ -167,7 +167,17 @@ class Judge {
     judged.judgement = judge(action, judged.use);
     if (witness_) witness_(action, action, statement_, judged);
     schema_.apply(action);
+    if (action.constraint == ConstraintKind::kUnique && judged.use == Use::kInUse) note_left_null(action);
     return judged;
+  }
+
+  void note_left_null(const Action& unique) {
+    const ObjectName& table = unique.on.name.empty() ? unique.object : unique.on;
+    for (const auto* columns : {&unique.columns, &unique.spared_by}) {
+      for (const std::string& column : *columns) {
+        if (schema_.starts_null(table, column)) left_null_.insert(key_of(table) + column);
+      }
+    }
   }
 
   // The story knows one file: not what OR REPLACE finds there, nor whose rows a table holds.
@@ -202,6 +212,12 @@ class Judge {
     }
     if (use != Use::kTemporary && story_.is_made_anew(action)) {
       const bool ends = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+      if (ends && use == Use::kInUse && drops_nothing(action)) {
+        const Action& made = story_.made_anew_by(action)->actions.front();
+        Judgement its = judge_in_use(made);
+        if (its.verdict != Verdict::kNeutral) its.why += ", which no migration before it has made";
+        return its;
+      }
       if (ends && use == Use::kInUse) return is_as_good(action) ? neutral("makes it anew") : judge_made_anew(action);
       const bool unique = creates(action) && action.object.kind == ObjectKind::kIndex &&
                           action.constraint != ConstraintKind::kNone && use == Use::kInUse;
@@ -219,6 +235,20 @@ class Judge {
       return pre("concerns " + describe(itself ? action.object : action.on) + ", which is new here");
     }
     return judge_in_use(action);
+  }
+
+  // DROP ... IF EXISTS so that the file can run twice: no migration has made the thing, and one has made what it stands
+  // on. Not so with tables: they hold rows, whoever made them.
+  [[nodiscard]] bool drops_nothing(const Action& gone) const {
+    static constexpr std::array kKinds = {ObjectKind::kView, ObjectKind::kMaterializedView, ObjectKind::kIndex,
+                                          ObjectKind::kPolicy};
+    if (!gone.if_exists || std::ranges::find(kKinds, gone.object.kind) == kKinds.end()) return false;
+    const Meaning* again = story_.made_anew_by(gone);
+    if (again == nullptr || again->actions.size() != 1) return false;
+    if (schema_.use_of(gone.on) == Use::kPerhapsNew)
+      return true;  // a policy comes with its table, as row security does
+    if (schema_.may_exist(gone)) return false;
+    return std::ranges::any_of(again->names, [&](const ObjectName& name) { return schema_.is_own(name); });
   }
 
   // The old one's columns, or values, are all in the new one.
@@ -270,6 +300,7 @@ class Judge {
       case ActionKind::kRename:
         if (action.note == "column" && is_new_column(action))
           return pre("renames " + part_of(action, "column") + ", which is new here");
+        if (action.note == "column") renamed_.insert(key_of(object) + action.new_name);
         return post("renames " + (action.part.empty() ? describe(object) : part_of(action, action.note)) + " to " +
                     action.new_name);
       case ActionKind::kSetSchema:
@@ -290,6 +321,10 @@ class Judge {
         return pre("drops NOT NULL from " + part_of(action, "column"));
       case ActionKind::kSetDefault:
         if (action.note == kSetsExpression) return pre("computes " + part_of(action, "column") + " in another way");
+        if (action.default_kind == DefaultKind::kConstant && left_null_.contains(key_of(object) + action.part)) {
+          return ambiguous("gives " + part_of(action, "column") +
+                           ", which is unique, one default for all rows that old code inserts");
+        }
         return pre("sets a default of " + part_of(action, "column"));
       case ActionKind::kDropDefault:
         return judge_dropped_default(action);
@@ -318,11 +353,15 @@ class Judge {
       case ActionKind::kRestrict:
         return judge_restriction(action);
       case ActionKind::kInsert:
+        if (action.note == kSpellsRows && is_list_of_values(object)) {
+          return pre("adds rows to " + describe(object) + ", as earlier migrations did");
+        }
         return ambiguous("inserts rows into " + describe(object) + ", and which code needs them cannot be told");
       case ActionKind::kUpdate:
         if (!action.columns.empty() && std::ranges::all_of(action.columns, [&](const std::string& column) {
               return schema_.use_of_column(object, column) == Use::kNew;
             })) {
+          filled_.insert(key_of(object));
           return pre("fills columns of " + describe(object) + " that are new here");
         }
         return ambiguous("updates rows of " + describe(object) +
@@ -342,6 +381,12 @@ class Judge {
 
   [[nodiscard]] bool is_new_column(const Action& action) const {
     return schema_.use_of_column(action.object, action.part) == Use::kNew;
+  }
+
+  // Roles, countries, categories: a row more is to old code what a value more of an enum is.
+  [[nodiscard]] bool is_list_of_values(const ObjectName& name) const {
+    const KnownTable* table = schema_.table(name);
+    return table != nullptr && table->seeded_in != 0 && !schema_.is_this_migration(table->seeded_in);
   }
 
   // --- columns
@@ -412,9 +457,15 @@ class Judge {
       its.columns = index->columns;
       its.null_passes = index->null_passes && constraint.constraint != ConstraintKind::kPrimaryKey;
     }
-    if (holds_for_old_code(its, [&](const std::string& column) { return schema_.starts_null(table, column); })) {
-      return true;
-    }
+    const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
+    if (holds_for_old_code(its, is_null)) return true;
+    // The rows that are there have in the new columns what old code will leave there, and the server checks them.
+    const auto has_default = [&](const std::string& column) {
+      return schema_.use_of_column(table, column) == Use::kNew && schema_.column(table, column)->constant_default;
+    };
+    const bool proved = its.constraint == ConstraintKind::kCheck && !its.not_valid && !its.columns.empty() &&
+                        std::ranges::all_of(its.columns, has_default);
+    if ((proved || std::ranges::any_of(its.spared_by, is_null)) && !filled_.contains(key_of(table))) return true;
     return std::ranges::any_of(schema_.lived_with(its), [&](const KnownConstraint* old) {
       if (old->kind != its.constraint) return false;
       switch (its.constraint) {
@@ -431,18 +482,26 @@ class Judge {
     });
   }
 
+  [[nodiscard]] bool names_renamed(const Action& constraint, const ObjectName& table) const {
+    return std::ranges::any_of(constraint.columns,
+                               [&](const std::string& column) { return renamed_.contains(key_of(table) + column); });
+  }
+
   Judgement judge_new_constraint(const Action& action) {
     const std::string what = "adds a " + std::string(word(action.constraint)) + " to ";
+    if (names_renamed(action, action.object)) return post(what + "a column that is renamed here");
     if (old_code_keeps(action, action.object)) {
       kept_.insert(key_of(action.object) + (action.part.empty() ? servers_name(action) : action.part));
       return pre(what + describe(action.object) + ", which all that old code writes keeps");
     }
     // In place of another one: new code may need that it lets more in, and old code that it does not let less in.
-    if (action.constraint == ConstraintKind::kCheck && !action.part.empty()) {
+    if (action.constraint == ConstraintKind::kCheck) {
       for (const KnownConstraint* old : schema_.lived_with(action)) {
-        if (old->name != action.part || schema_.constraint(action.object, action.part) != nullptr) continue;
+        const bool in_its_place =
+            old->name == action.part || (old->kind == ConstraintKind::kCheck && old->columns == action.columns);
+        if (!in_its_place || schema_.constraint(action.object, old->name) != nullptr) continue;
         if (old->kind == ConstraintKind::kCheck && implies(action.check, old->check)) break;  // stricter
-        return ambiguous("replaces " + part_of(action, "constraint") +
+        return ambiguous("replaces constraint " + old->name + " of " + describe(action.object) +
                          ", and whether the new one lets in all that the old one did cannot be told; where it does, "
                          "it is pre_deploy");
       }
@@ -456,6 +515,7 @@ class Judge {
       return pre(what + " on " + describe({ObjectKind::kMaterializedView, action.on.schema, action.on.name}) +
                  ", into which no code writes");
     }
+    if (names_renamed(action, action.on)) return post(what + " on a column that is renamed here");
     if (old_code_keeps(action, action.on)) return pre(what + ", which all that old code writes keeps");
     return constrains(what + ", a new " + std::string(word(action.constraint)) + " on " + describe(action.on) +
                       ", which is in use");
@@ -466,6 +526,13 @@ class Judge {
     const Action* again = story_.given_back_by(action);
     const KnownConstraint* known = schema_.constraint(action.object, action.part);
     if (known == nullptr) {
+      const auto is_new = [&](const std::string& column) {
+        return schema_.use_of_column(action.object, column) == Use::kNew;
+      };
+      if (action.if_exists && again != nullptr && !again->columns.empty() &&
+          std::ranges::all_of(again->columns, is_new)) {
+        return neutral(what + ", if it is there, and adds it to columns that are new here");
+      }
       return again != nullptr && again->constraint == ConstraintKind::kCheck ? neutral(what + ", and adds another one")
                                                                              : post(what);
     }
@@ -484,7 +551,7 @@ class Judge {
     const Action* again = story_.given_back_by(action);
     if (again == nullptr) return pre("grants rights");
     const KnownTable* table = schema_.table(action.object);
-    if (action.new_name == "ENABLE" && table != nullptr && !table->row_security) {
+    if (table != nullptr && !(action.new_name == "ENABLE" ? table->row_security : table->forces_row_security)) {
       secures_first_.insert(again);
       return neutral("turns row level security off, which is off already");
     }
@@ -501,6 +568,7 @@ class Judge {
       return pre("concerns " + describe(all) + ", which is new here");
     }
     if (schema_.is_replaced(action.on)) {
+      if (schema_.is_revoked(action)) return pre("revokes rights that are gone already");
       return ambiguous(action.note + " to " + describe(action.on) +
                        ", which it replaces: before the deployment old code may still need them, after it everybody "
                        "who had them could meanwhile use the new one");
@@ -514,7 +582,10 @@ class Judge {
   const Witness& witness_;
   std::size_t statement_ = 0;
   std::set<const Action*> secures_first_;  // ENABLE behind a DISABLE that did nothing
-  std::set<std::string> kept_;             // constraints that old code keeps, by table and name
+  std::set<std::string> filled_;           // tables whose new columns an UPDATE has filled
+  std::set<std::string> left_null_;  // new columns, by table and name, that are unique since old code leaves them NULL
+  std::set<std::string> renamed_;    // columns, by table and new name
+  std::set<std::string> kept_;       // constraints that old code keeps, by table and name
 };
 
 }  // namespace

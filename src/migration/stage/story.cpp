@@ -81,7 +81,7 @@ std::vector<Story::Moment> Story::moments_of(const std::vector<Meaning>& migrati
     const ActionKind first = meaning.actions.empty() ? ActionKind::kUnknown : meaning.actions.front().kind;
     if (first == ActionKind::kBegin) begun = true;
     if (no_transaction && !begun) ++transaction;
-    for (const Action* action : in_order(meaning)) moments.push_back({action, transaction});
+    for (const Action* action : in_order(meaning)) moments.push_back({action, &meaning, transaction});
     if (first == ActionKind::kCommit || first == ActionKind::kRollback) {
       begun = false;
       if (no_transaction) ++transaction;
@@ -123,7 +123,7 @@ void Story::find_anew(const std::vector<Moment>& moments) {
       if (action.note == kTriggerFunction) {
         replaced_.insert(key);
       } else {
-        anew_[key].push_back(its);
+        anew_[key].push_back({its.on, its.type, moment.statement});
       }
     }
     made.insert(key);
@@ -254,6 +254,14 @@ bool Story::is_made_anew(const Action& action) const {
     return found != anew_.end() && std::ranges::any_of(found->second, [&](const Anew& one) { return one.is(its); });
   };
   return has(action.object, anew_of(action)) || has(action.on, {});
+}
+
+const Meaning* Story::made_anew_by(const Action& dropped) const {
+  const auto all = anew_.find(key_of(dropped.object));
+  if (all == anew_.end()) return nullptr;
+  const auto found =
+      std::ranges::find_if(all->second, [its = anew_of(dropped)](const Anew& one) { return one.is(its); });
+  return found != all->second.end() ? found->by : nullptr;
 }
 
 const Action* Story::given_back_by(const Action& action) const {

@@ -29,6 +29,8 @@ class Story {
   // It acts on what the migration drops, or renames away, and then creates anew under the same name (a routine with the
   // same arguments), or on what stands on that. Triggers are not told here.
   [[nodiscard]] bool is_made_anew(const Action& action) const;
+  // The statement that makes anew what this action drops; nullptr: none does.
+  [[nodiscard]] const Meaning* made_anew_by(const Action& dropped) const;
   // What gives back, in the same transaction, what this action takes away: the default that is set again, the
   // constraint, the type or view of that name. And the other way round of triggers and row security that are off
   // meanwhile. Nullptr: nothing does.
@@ -42,11 +44,13 @@ class Story {
  private:
   struct Moment {
     const Action* action = nullptr;
+    const Meaning* statement = nullptr;
     std::size_t transaction = 0;
   };
   struct Anew {
     std::string on;    // of an index or policy: the table, where the statement says it
     std::string type;  // of a routine: what it takes
+    const Meaning* by = nullptr;
 
     [[nodiscard]] bool is(const Anew& other) const;
   };

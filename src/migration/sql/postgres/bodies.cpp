@@ -2,15 +2,18 @@
 #include <iterator>
 #include <optional>
 
+#include <set>
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
+#include "migration/sql/readers.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::postgres {
 namespace {
 
 constexpr int kBodyDepthMax = 4;
+constexpr std::size_t kWordsMax = 256;  // that are kept of a query; a column named only beyond them is not waited for
 constexpr const char* kBuilds = "a block of code that builds its statements (EXECUTE)";
 
 // What a body may do: the actions of the statements in it, whichever branch they stand in.
@@ -40,7 +43,7 @@ class Body {
     }
     Meaning found;
     read_statement(node, found);
-    take(std::move(found), 0);
+    take(std::move(found), {}, 0);
   }
 
   // A tree of PL/pgSQL's parser, in the order written. Its depth is bounded by kParseDepthMax.
@@ -129,7 +132,7 @@ class Body {
     };
     Meaning found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
     // "x = expression" reads as a comparison, which calls the same functions. What is no expression changes nothing.
-    if (found.actions.front().kind != ActionKind::kUnknown) take(std::move(found), line);
+    if (found.actions.front().kind != ActionKind::kUnknown) take(std::move(found), value, line);
   }
 
   void read(std::string_view statement, std::size_t line) {
@@ -137,15 +140,34 @@ class Body {
     if (found.actions.front().kind == ActionKind::kUnknown) {
       return hide("a block of code with a statement that is not understood");
     }
-    take(std::move(found), line);
+    take(std::move(found), statement, line);
   }
 
-  void take(Meaning found, std::size_t line) {
+  void take_reads(Action read, const std::vector<ObjectName>& named, std::string_view query) {
+    std::set<std::string> words;
+    Lexer lexer(Dialect::kPostgres, query);
+    while (const auto token = lexer.next_visible()) {
+      const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
+      if (name && words.size() < kWordsMax) words.insert(name_of(Dialect::kPostgres, *token));
+    }
+    read.note = kReadsInBody;
+    read.columns.assign(words.begin(), words.end());
+    for (const ObjectName& name : named) {
+      if (name.kind != ObjectKind::kTable || is_of_catalogue(name)) continue;
+      read.object = name;
+      actions.push_back(read);
+    }
+  }
+
+  void take(Meaning found, std::string_view statement, std::size_t line) {
     frees_session_locks = frees_session_locks || found.frees_session_locks;
     for (Action& action : found.actions) {
-      if (action.kind == ActionKind::kSelect) continue;
       action.position = line;
-      actions.push_back(std::move(action));
+      if (action.kind != ActionKind::kSelect) {
+        actions.push_back(std::move(action));
+      } else if (action.reads_rows) {
+        take_reads(std::move(action), found.names, statement);
+      }
     }
     names.insert(names.end(), std::make_move_iterator(found.names.begin()), std::make_move_iterator(found.names.end()));
   }

@@ -27,21 +27,30 @@ bool is_serial(std::string_view type) {
   return std::ranges::find(kSerials, type) != kSerials.end();
 }
 
-// The column of "c IS NOT NULL", where that is the whole expression.
-std::string not_null_column(const JsonValue& expression) {
-  const auto& test = child(expression, "NullTest");
-  if (view(test, "nulltesttype") != "IS_NOT_NULL") return {};
-  const JsonValue& fields = list(child(child(test, "arg"), "ColumnRef"), "fields");
+std::string bare_column(const JsonValue& expression) {
+  const JsonValue& fields = list(child(expression, "ColumnRef"), "fields");
   return fields.empty() ? std::string() : string_of(fields.back());
 }
 
-// "c IS NULL OR ..."
-bool lets_null_in(const JsonValue& expression) {
+// The columns of "c IS NULL OR ...".
+std::vector<std::string> may_be_null(const JsonValue& expression) {
+  std::vector<std::string> columns;
   const auto& joined = child(expression, "BoolExpr");
-  return view(joined, "boolop") == "OR_EXPR" && std::ranges::any_of(list(joined, "args"), [](const JsonValue& part) {
-           const auto& test = child(part, "NullTest");
-           return view(test, "nulltesttype") == "IS_NULL" && child(test, "arg").contains("ColumnRef");
-         });
+  if (view(joined, "boolop") != "OR_EXPR") return columns;
+  for (const JsonValue& part : list(joined, "args")) {
+    const auto& test = child(part, "NullTest");
+    std::string column = bare_column(child(test, "arg"));
+    if (view(test, "nulltesttype") == "IS_NULL" && !column.empty()) columns.push_back(std::move(column));
+  }
+  return columns;
+}
+
+// The column of "c IS NOT NULL" or "NOT c IS NULL", where that is the whole expression.
+std::string not_null_column(const JsonValue& expression) {
+  const auto& joined = child(expression, "BoolExpr");
+  const bool negated = view(joined, "boolop") == "NOT_EXPR";
+  const auto& test = child(negated ? list(joined, "args").front() : expression, "NullTest");
+  return view(test, "nulltesttype") == (negated ? "IS_NULL" : "IS_NOT_NULL") ? bare_column(child(test, "arg")) : "";
 }
 
 // A call that gives NULL for a NULL.
@@ -84,7 +93,8 @@ void read_check(const JsonValue& expression, Action& action) {
     if (std::ranges::find(action.columns, column) == action.columns.end()) action.columns.push_back(std::move(column));
     return false;
   });
-  action.null_passes = action.null_passes || lets_null_in(expression);
+  action.spared_by = may_be_null(expression);
+  action.null_passes = action.null_passes || !action.spared_by.empty();
 }
 
 // A CHECK holds where this one column is NULL, whatever the others are. Its depth is bounded by kParseDepthMax.
@@ -99,12 +109,33 @@ bool passes_without(const JsonValue& expression, const std::string& column) {
   return read.null_passes && std::ranges::find(read.columns, column) != read.columns.end();
 }
 
+// What the server calls a query's column that has no AS; empty: not known.
+std::string own_name(const JsonValue& expression) {
+  const JsonValue* inner = &expression;
+  while (inner->contains("TypeCast")) inner = &child(child(*inner, "TypeCast"), "arg");
+  const JsonValue& names = inner->contains("FuncCall") ? list(child(*inner, "FuncCall"), "funcname")
+                                                       : list(child(*inner, "ColumnRef"), "fields");
+  return names.empty() ? std::string() : string_of(names.back());
+}
+
 }  // namespace
 
 bool is_null_constant(const JsonValue& expression) {
   const JsonValue* inner = &expression;
   while (inner->contains("TypeCast")) inner = &child(child(*inner, "TypeCast"), "arg");
   return flag(child(*inner, "A_Const"), "isnull");
+}
+
+std::string null_with(const JsonValue& expression) {
+  const JsonValue* inner = &expression;
+  while (is_strict_call(child(*inner, "FuncCall")) && !list(child(*inner, "FuncCall"), "args").empty()) {
+    inner = &list(child(*inner, "FuncCall"), "args").front();
+  }
+  return bare_column(*inner);
+}
+
+std::string left_out_with(const JsonValue& condition) {
+  return condition.contains("ColumnRef") ? bare_column(condition) : not_null_column(condition);
 }
 
 bool is_builtin(const JsonValue& names) {
@@ -142,8 +173,7 @@ std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& ali
   for (const auto& item : list(*select, "targetList")) {
     const auto& target = child(item, "ResTarget");
     std::string name = text(target, "name");
-    const JsonValue& fields = list(child(child(target, "val"), "ColumnRef"), "fields");
-    if (name.empty() && !fields.empty()) name = string_of(fields.back());
+    if (name.empty()) name = own_name(child(target, "val"));
     if (name.empty()) return {};
     columns.push_back(std::move(name));
   }
@@ -253,6 +283,8 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   action.part = text(constraint, "conname");
   action.constraint = constraint_kind(view(constraint, "contype"));
   action.not_valid = flag(constraint, "skip_validation");
+  action.deferrable = flag(constraint, "deferrable");
+  action.deferred = flag(constraint, "initdeferred");
   action.using_index = text(constraint, "indexname");
   action.columns = strings(list(constraint, action.constraint == ConstraintKind::kForeignKey ? "fk_attrs" : "keys"));
   if (constraint.contains("including")) action.parts.push_back(named_columns(strings(list(constraint, "including"))));

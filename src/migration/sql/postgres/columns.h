@@ -34,4 +34,8 @@ bool is_builtin(const JsonValue& names);
 std::string assigned_twice(const JsonValue& targets);
 std::string given_twice(const JsonValue& select, const JsonValue& aliases);
 
+// The column whose NULL makes an expression NULL, as in lower(c); or keeps a row out of a WHERE. Empty: none is known.
+std::string null_with(const JsonValue& expression);
+std::string left_out_with(const JsonValue& condition);
+
 }  // namespace syzygy::postgres

@@ -29,10 +29,12 @@ void read_query(const JsonValue& node, Meaning& meaning) {
   add_inner_changes(node, meaning);
   const bool writes = !meaning.actions.empty();
   std::set<std::string> called;
+  std::string_view note;
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (key != "FuncCall") return true;
     const ObjectName function = qualified(list(found, "funcname"), ObjectKind::kFunction);
     if (function.name == "pg_advisory_unlock_all") meaning.frees_session_locks = true;
+    if (function.name == "nextval" || function.name == "setval") note = kMovesSequence;
     if (!writes && !is_harmless_function(found) && called.insert(function.schema + '\n' + function.name).second) {
       meaning.actions.push_back(act(ActionKind::kOpaque, function,
                                     "calls the function " + function.name + ", and what it does cannot be told"));
@@ -40,7 +42,7 @@ void read_query(const JsonValue& node, Meaning& meaning) {
     return true;
   });
   if (!meaning.actions.empty()) return;
-  meaning.actions.push_back(act(ActionKind::kSelect));
+  meaning.actions.push_back(act(ActionKind::kSelect, {}, std::string(note)));
   take_rows(node, meaning.actions.back());
   for (const auto& target : list(node, "targetList")) {
     add_setting(child(child(child(target, "ResTarget"), "val"), "FuncCall"), meaning);
@@ -59,6 +61,10 @@ void read_change(const JsonValue& node, Meaning& meaning) {
   if (kind == ActionKind::kInsert) take_rows(child(child(node, "selectStmt"), "SelectStmt"), change);
   for (const auto& from : list(child(child(node, "selectStmt"), "SelectStmt"), "fromClause")) {
     if (relation(child(from, "RangeVar")) == change.object) change.note = kReadsItself;
+  }
+  const bool overwrites = view(child(node, "onConflictClause"), "action") == "ONCONFLICT_UPDATE";
+  if (child(child(node, "selectStmt"), "SelectStmt").contains("valuesLists") && !change.reads_rows && !overwrites) {
+    change.note = kSpellsRows;
   }
   const bool alone = !node.contains("fromClause") && !node.contains("usingClause") && !node.contains("joinCondition");
   if (!alone) change.reads_rows = true;

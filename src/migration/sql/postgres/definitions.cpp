@@ -67,6 +67,27 @@ std::string signature(const std::vector<std::string>& types) {
   return "(" + all + ")";
 }
 
+// Of the options of a routine; empty: it does not say.
+const JsonValue& routine_option(const JsonValue& options, std::string_view name) {
+  const auto is_it = [&](const JsonValue& option) { return view(child(option, "DefElem"), "defname") == name; };
+  const auto found = std::ranges::find_if(options, is_it);
+  return child(child(found != options.end() ? *found : options, "DefElem"), "arg");
+}
+
+DefaultKind declared_volatility(const JsonValue& options) {
+  const std::string_view said = view_of(routine_option(options, "volatility"));
+  return said.empty() ? DefaultKind::kNone : said == "volatile" ? DefaultKind::kVolatile : DefaultKind::kStable;
+}
+
+void read_alter_function(const JsonValue& node, Meaning& meaning) {
+  const auto& routine = child(node, "func");
+  Action action = act(ActionKind::kAlterOther, qualified(list(routine, "objname"), ObjectKind::kFunction));
+  action.type = signature_of(routine);
+  action.default_kind = declared_volatility(list(node, "actions"));
+  if (flag(child(routine_option(list(node, "actions"), "security"), "Boolean"), "boolval")) action.note = kRunsAsOwner;
+  meaning.actions.push_back(std::move(action));
+}
+
 void read_function(const JsonValue& node, Meaning& meaning) {
   Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
                       qualified(list(node, "funcname"), ObjectKind::kFunction));
@@ -77,6 +98,7 @@ void read_function(const JsonValue& node, Meaning& meaning) {
     if (mode != "FUNC_PARAM_OUT" && mode != "FUNC_PARAM_TABLE") types.push_back(type_name(child(parameter, "argType")));
   }
   action.type = signature(types);
+  action.default_kind = declared_volatility(list(node, "options"));
   if (type_name(child(node, "returnType")) == "trigger") action.note = kTriggerFunction;
   meaning.actions.push_back(std::move(action));
 }
@@ -287,7 +309,7 @@ Family definitions() {
       {"CreateEventTrigStmt", cannot_tell<kEventTrigger>},
       {"AlterEventTrigStmt", cannot_tell<kEventTrigger>},
       {"AlterSeqStmt", plain<A::kAlterOther>},
-      {"AlterFunctionStmt", plain<A::kAlterOther>},
+      {"AlterFunctionStmt", read_alter_function},
       {"AlterExtensionStmt", plain<A::kAlterOther>},
       {"AlterExtensionContentsStmt", plain<A::kAlterOther>},
       {"AlterTypeStmt", plain<A::kAlterOther>},

@@ -1,7 +1,10 @@
 #include <algorithm>
 #include <utility>
 
+#include <array>
+#include <set>
 #include "migration/sql/postgres/families.h"
+#include "migration/sql/postgres_parser.h"
 
 namespace syzygy::postgres {
 namespace {
@@ -58,3 +61,35 @@ void add_names(const JsonValue& tree, Meaning& meaning) {
 }
 
 }  // namespace syzygy::postgres
+
+namespace syzygy {
+
+std::optional<std::vector<std::string>> columns_named_by(std::string_view statement) {
+  using namespace postgres;
+  static constexpr std::array kKinds = {"ViewStmt", "CreateTableAsStmt", "UpdateStmt", "DeleteStmt",
+                                        "CreatePolicyStmt"};
+  const auto tree = parse_postgres(statement);
+  if (!tree || tree->root().empty()) return std::nullopt;
+  const JsonValue& node = tree->root().front();
+  if (node.key() == "CommentStmt" && view(node, "objtype") == "OBJECT_TABLE") return std::vector<std::string>();
+  if (std::ranges::find(kKinds, node.key()) == kKinds.end()) return std::nullopt;
+  std::set<std::string> columns;
+  std::set<std::string> rows;  // what a whole one can be called
+  bool all = false;
+  node.walk([&](std::string_view key, const JsonValue& found) {
+    all = all || key == "A_Star" || key == "InsertStmt" || flag(found, "isNatural") || found.contains("colnames");
+    for (const char* name : {"relname", "aliasname"}) {
+      if (found.contains(name)) rows.insert(text(found, name));
+    }
+    if (key == "ResTarget" && found.contains("name")) columns.insert(text(found, "name"));
+    for (const JsonValue& joined : list(found, "usingClause")) columns.insert(string_of(joined));
+    if (const JsonValue& fields = list(found, "fields"); !fields.empty()) columns.insert(string_of(fields.back()));
+    return true;
+  });
+  columns.erase("");
+  if (all || std::ranges::any_of(rows, [&](const std::string& row) { return columns.contains(row); }))
+    return std::nullopt;
+  return std::vector(columns.begin(), columns.end());
+}
+
+}  // namespace syzygy

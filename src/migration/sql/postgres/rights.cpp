@@ -31,7 +31,8 @@ ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
 void read_grant(const JsonValue& node, Meaning& meaning) {
   const bool grants = flag(node, "is_grant");
   const bool roles = node.contains("granted_roles");
-  Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {}, grants ? "" : "revokes rights");
+  Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {});
+  if (!grants) made.note = flag(node, "grant_option") ? "revokes the right to grant rights" : kRevokes;
   for (const auto& who : list(node, roles ? "grantee_roles" : "grantees")) {
     made.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
   }

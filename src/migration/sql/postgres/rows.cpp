@@ -29,11 +29,13 @@ bool is_nought(const JsonValue& count) {
   return constant.contains("ival") && !child(constant, "ival").contains("ival");
 }
 
-// VALUES reads what its subqueries read.
+// VALUES, or a SELECT without FROM, reads what its subqueries read.
 void take_subqueries(const JsonValue& values, Action& action) {
   bool keyed = true;
   values.walk([&](std::string_view key, const JsonValue& found) {
-    if (key != "SelectStmt") return true;
+    const bool any_row = view(found, "subLinkType") == "EXISTS_SUBLINK" &&
+                         !child(child(found, "subselect"), "SelectStmt").contains("whereClause");
+    if (key != "SelectStmt") return !any_row;
     Action part;
     take_rows(found, part);
     if (!part.reads_rows) return false;
@@ -55,6 +57,16 @@ std::vector<std::string> found_by(const JsonValue& condition) {
   if (const auto& joined = child(condition, "BoolExpr"); view(joined, "boolop") == "AND_EXPR") {
     for (const auto& part : list(joined, "args")) {
       for (std::string& column : found_by(part)) columns.push_back(std::move(column));
+    }
+    return columns;
+  }
+  if (const auto& either = child(condition, "BoolExpr");
+      view(either, "boolop") == "OR_EXPR") {  // by what all sides name
+    const JsonValue& sides = list(either, "args");
+    for (const auto& side : sides) {
+      const std::vector<std::string> its = found_by(side);
+      if (&side == &sides.front()) columns = its;
+      std::erase_if(columns, [&](const std::string& column) { return std::ranges::find(its, column) == its.end(); });
     }
     return columns;
   }
@@ -90,6 +102,7 @@ void take_rows(const JsonValue& select, Action& action) {
   }
   if (const JsonValue* values = select.find("valuesLists")) return take_subqueries(*values, action);
   const JsonValue& from = list(select, "fromClause");
+  if (from.empty()) return take_subqueries(list(select, "targetList"), action);
   const bool relations = std::ranges::any_of(
       from, [](const JsonValue& one) { return !one.contains("RangeFunction") && !one.contains("RangeTableFunc"); });
   const auto& where = child(select, "whereClause");

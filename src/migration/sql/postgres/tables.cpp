@@ -80,6 +80,7 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
     Action action = named(ActionKind::kAttachPartition, type == "AT_AddInherit" ? "INHERIT" : "");
     action.other = relation(type == "AT_AddInherit" ? child(definition, "RangeVar")
                                                     : child(child(definition, "PartitionCmd"), "name"));
+    action.default_partition = flag(child(child(definition, "PartitionCmd"), "bound"), "is_default");
     return action;
   }
   if (type == "AT_DetachPartition" || type == "AT_DetachPartitionFinalize" || type == "AT_DropInherit") {
@@ -164,6 +165,7 @@ void read_create_table(const JsonValue& node, Meaning& meaning) {
   if (const JsonValue& parents = list(node, "inhRelations"); !parents.empty()) {
     action.other = relation(child(parents.front(), "RangeVar"));
     action.note = node.contains("partbound") ? "PARTITION OF" : "INHERITS";
+    action.default_partition = flag(child(node, "partbound"), "is_default");
   }
   if (node.contains("partspec")) {
     action.new_name = "PARTITION BY";
@@ -186,7 +188,12 @@ void read_create_table_as(const JsonValue& node, Meaning& meaning) {
   action.note = "AS";
   action.part = given_twice(child(child(node, "query"), "SelectStmt"), list(child(node, "into"), "colNames"));
   if (view(child(node, "into"), "onCommit") == "ONCOMMIT_DROP") action.type = kEndsAtCommit;
-  if (!flag(child(node, "into"), "skipData")) take_rows(child(child(node, "query"), "SelectStmt"), action);
+  if (!flag(child(node, "into"), "skipData")) {  // WITH NO DATA a view has no column that could be read
+    take_rows(child(child(node, "query"), "SelectStmt"), action);
+    if (action.object.kind == ObjectKind::kMaterializedView) {
+      action.columns = columns_of(child(node, "query"), list(child(node, "into"), "colNames"));
+    }
+  }
   meaning.actions.push_back(std::move(action));
   add_inner_changes(node, meaning);
 }
@@ -196,6 +203,7 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kCreate, {ObjectKind::kIndex, table.schema, text(node, "idxname")});
   action.on = table;
   if (!flag(child(node, "relation"), "inh")) action.note = "ONLY";
+  action.type = text(node, "accessMethod");
   action.concurrently = flag(node, "concurrent");
   action.if_exists = flag(node, "if_not_exists");
   if (flag(node, "unique")) {
@@ -204,7 +212,9 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   }
   for (const auto& element : list(node, "indexParams")) {
     action.columns.push_back(text(child(element, "IndexElem"), "name"));
-    if (action.columns.back().empty()) add_columns(child(element, "IndexElem"), action.computed_from);
+    if (!action.columns.back().empty()) continue;
+    add_columns(child(element, "IndexElem"), action.computed_from);
+    if (action.null_passes) action.spared_by.push_back(null_with(child(child(element, "IndexElem"), "expr")));
   }
   for (const auto& element : list(node, "indexIncludingParams")) {
     action.parts.push_back(named_columns({text(child(element, "IndexElem"), "name")}));
@@ -212,7 +222,9 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   if (const auto& where = child(node, "whereClause"); !where.empty()) {
     add_columns(where, action.computed_from);
     action.check = condition_text(where);
+    action.spared_by.push_back(left_out_with(where));
   }
+  std::erase(action.spared_by, "");
   if (action.concurrently) refused_in_transaction(meaning, "CREATE INDEX CONCURRENTLY");
   meaning.actions.push_back(std::move(action));
 }
