@@ -203,6 +203,7 @@ class PresenceTest(unittest.TestCase):
                 workers = self.workers_of(master, 3)
                 wait_until("all live there", lambda: all(self.lives_in(pid, instance) for pid in workers))
                 os.kill(workers[0], signal.SIGKILL)  # as by a timeout: the others live, and another comes
+                wait_until("it is gone", lambda: workers[0] not in self.workers_of(master, 3))  # till then it holds its lock
                 wait_until("another one lives there, too", lambda: all(self.lives_in(pid, instance) for pid in self.workers_of(master, 3)))
                 self.assertEqual(self.run_by("v42"), instance)
                 master.stop(signal.SIGTERM)
