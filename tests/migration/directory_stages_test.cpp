@@ -313,6 +313,10 @@ TEST(DirectoryStages, ADropThatOnlyLetsTheFileRunTwice) {
   const char* policy = "DROP POLICY IF EXISTS p ON t; CREATE POLICY p ON t USING (a > '')";
   expect(
       {{kT, view, "pre"},
+       {"CREATE TABLE t (a text); CREATE UNIQUE INDEX ON t (lower(a))",
+        "DROP INDEX IF EXISTS t_lower_idx; CREATE INDEX t_lower_idx ON t (a)", "asks"},
+       {"CREATE TABLE t (a text); ALTER SCHEMA s RENAME TO r", "DROP VIEW IF EXISTS r.v; CREATE VIEW r.v AS TABLE t",
+        "asks"},
        {"SELECT 1", view, "asks"},
        {"CREATE TABLE IF NOT EXISTS t (a text)", view, "asks"},
        {"CREATE TABLE t (a text); CALL anything()", view, "asks"},
@@ -350,6 +354,14 @@ TEST(DirectoryStages, AViewIsKnownByItsColumns) {
            "asks"}});
 }
 
+TEST(DirectoryStages, AViewIsMadeAnewWithWhatItHad) {
+  const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT a FROM t;";
+  const std::string anew = "DROP MATERIALIZED VIEW v;" + view;
+  for (const char* had : {"GRANT SELECT ON v TO r", "CREATE UNIQUE INDEX i ON v (a)"}) {
+    expect({{(view + had).c_str(), anew.c_str(), "asks"}, {(view + had).c_str(), (anew + had).c_str(), "pre"}});
+  }
+}
+
 TEST(DirectoryStages, AnIndexGoesWithItsTableOrColumn) {
   const auto after = [](const std::string& more) {
     const std::string before =
@@ -383,7 +395,10 @@ TEST(DirectoryStages, WhatOldCodeLeavesInANewColumn) {
           {kT, "ALTER TABLE t ADD c int DEFAULT 0; ALTER TABLE t ADD CHECK (c > 0) NOT VALID", "asks"},
           {kT, "ALTER TABLE t ADD c int DEFAULT 0; UPDATE t SET c = 1; ALTER TABLE t ADD CHECK (c > 0)", "asks"},
           {kT, "ALTER TABLE t ADD c int GENERATED ALWAYS AS (n) STORED, ADD CHECK (c > 0)", "asks"},
-          {kT, "ALTER TABLE t ADD c int, ADD CHECK (c IS NULL OR c > n)", "pre"},
+          {kT, "ALTER TABLE t ADD c int, ADD CHECK (c IS NULL OR c > n)", "asks"},  // old code changes n of new rows
+          {kT, "ALTER TABLE t ADD c bool; CREATE UNIQUE INDEX ON t (n) WHERE c; ALTER TABLE t ALTER c SET DEFAULT true",
+           "asks"},
+          {kT, "ALTER TABLE t ADD c bool; CREATE UNIQUE INDEX ON t (n) WHERE c; UPDATE t SET c = true", "asks"},
           {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (lower(c))", "pre"},
           {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (a) WHERE c IS NOT NULL", "pre"},
           {kT, "ALTER TABLE t ADD c text; CREATE UNIQUE INDEX ON t (a) WHERE c IS NULL", "asks"},
@@ -418,8 +433,9 @@ TEST(DirectoryStages, APlanDoesNotPartRightsFromWhatTheyAreTo) {
 TEST(DirectoryStages, WhatShipsInOneRelease) {
   const auto ships = [](const char* first, const char* second) {
     std::vector<Migration> all;
-    for (const char* text :
-         {"CREATE TABLE t (id int PRIMARY KEY, a text, b text, m mood); CREATE INDEX i ON t (a)", first, second}) {
+    for (const char* text : {"CREATE TABLE t (id int PRIMARY KEY, a text, b text, m mood); CREATE INDEX i ON t (a);"
+                             "CREATE UNIQUE INDEX k ON t (m); INSERT INTO t VALUES (1)",
+                             first, second}) {
       Migration& migration = all.emplace_back();
       migration.id = StepId{std::to_string(all.size())};
       migration.up.text = text;
@@ -460,7 +476,12 @@ TEST(DirectoryStages, WhatShipsInOneRelease) {
   EXPECT_FALSE(ships("ALTER TABLE t RENAME b TO c", "ALTER TABLE t ADD d int, ADD UNIQUE (d) INCLUDE (c)"));
   EXPECT_FALSE(ships("ALTER TABLE t RENAME b TO c", "ALTER TABLE t ADD d text CHECK (d > c)"));
   EXPECT_FALSE(ships("REVOKE UPDATE ON t FROM x", "ALTER TABLE t ADD c int"));
-  EXPECT_FALSE(ships("DROP TABLE t", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO x"));
+  for (const char* key : {"ALTER TABLE t ADD UNIQUE (a)", "CREATE UNIQUE INDEX ON t (a)", "DROP INDEX k"}) {
+    EXPECT_FALSE(ships(key, "INSERT INTO t VALUES (2) ON CONFLICT DO NOTHING")) << key;
+  }
+  EXPECT_TRUE(ships("DROP INDEX i", "INSERT INTO t VALUES (2)"));
+  EXPECT_TRUE(ships("ALTER TYPE mood RENAME VALUE 'a' TO 'b'", "CREATE INDEX ON t (m)"));
+  EXPECT_TRUE(ships("DROP TABLE t", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO x"));
   EXPECT_FALSE(ships("REVOKE SELECT ON s.u FROM x", "GRANT USAGE ON SCHEMA s TO x"));
   EXPECT_TRUE(ships("REVOKE SELECT ON s.u FROM x", "GRANT USAGE ON SCHEMA s TO y"));
   EXPECT_FALSE(ships("ALTER FUNCTION f() SECURITY DEFINER", "REVOKE ALL ON FUNCTION f() FROM PUBLIC"));

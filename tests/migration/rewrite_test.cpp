@@ -122,6 +122,10 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
               HasSubstr("would copy column a"));
   EXPECT_THAT(split_of("", "SELECT set_config('a.b', '', false), nextval('q'); DROP TABLE t" + more),
               HasSubstr("must move only once"));
+  EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT u.* FROM u WHERE EXISTS (SELECT * FROM t); ALTER TABLE t DROP a"),
+              testing::EndsWith("DROP a;\n"));
+  EXPECT_THAT(split_of("", "DROP TABLE t; GRANT SELECT ON ALL TABLES IN SCHEMA public TO r"),
+              HasSubstr("would be open"));
   const std::string view = "CREATE VIEW v AS SELECT a FROM t";
   EXPECT_THAT(split_of(view, "DROP VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
               HasSubstr("the view would be missing"));
@@ -142,6 +146,9 @@ TEST(Split, WritesNothingThatAPartitionedTableRefuses) {
 }
 
 TEST(Split, TheConstraintsOfANewColumnKeepWhatTheySay) {
+  EXPECT_THAT(split_of("ALTER TABLE t ADD CHECK (a > 0); ALTER TABLE t RENAME a TO d",
+                       "ALTER TABLE t ADD a int CHECK (a > 0) CHECK (a < 9)"),
+              HasSubstr("t_a_check2 CHECK (a < 9)"));
   const std::string unique = split_of("", "ALTER TABLE t ADD c int CONSTRAINT k UNIQUE INITIALLY DEFERRED");
   EXPECT_THAT(unique, HasSubstr("ADD COLUMN c int;\n-- syzygy:ignore new-unique because"));
   EXPECT_THAT(unique, HasSubstr("USING INDEX k DEFERRABLE INITIALLY DEFERRED"));

@@ -20,6 +20,7 @@ enum Aspect : char {
   kKeys = 'k',    // what foreign keys can refer to
   kRows = 'r',
   kLaxer = 'l',  // that something is no longer kept out
+  kTwice = 'u',  // that a unique index no longer keeps equal rows out
   kTriggers = 't',
   kRights = 'g',
   kReaders = 'v',  // that no view holds it as it is
@@ -162,21 +163,28 @@ class Tracks {
     }
   }
 
-  // With the values of its type; that of a partition is its table's.
+  // That of a partition is its table's.
   void need_column(const ObjectName& table, const std::string& column) {
     need(kColumn, table, column);
     if (const KnownTable* known = before_.table(table)) need(kColumn, known->parent, column);
+  }
+
+  // An expression beside the column may spell a value of its type.
+  void need_values(const ObjectName& table, const std::string& column) {
+    need_column(table, column);
     if (const KnownColumn* known = before_.column(table, column)) need(kOther, type_named(known->type));
   }
 
   // What the statement at hand looks at.
   void need_named(const ObjectName& table) {
     if (!named_) return need(kShape, table);
-    for (const std::string& column : *named_) need_column(table, column);
+    for (const std::string& column : *named_) need_values(table, column);
   }
 
-  // New rows have values of the table's types, and refer to rows of others.
+  // New rows have values of the table's types, meet its keys, and refer to rows of others.
   void need_for_rows(const ObjectName& table) {
+    need(kKeys, table);
+    need(kTwice, table);
     const KnownTable* known = before_.table(table);
     if (known == nullptr || !seen_.insert('r' + key_of(table)).second) return;
     for (const auto& [name, column] : known->columns) need(kOther, type_named(column.type));
@@ -293,6 +301,7 @@ class Tracks {
       case ActionKind::kSetDefault:
       case ActionKind::kDropDefault:
         need_column(object, action.part);
+        if (action.kind == ActionKind::kSetDefault) need_values(object, action.part);
         change(kStrict, object, action.part);
         if (action.kind == ActionKind::kDropNotNull) change(kLaxer, object);
         return;
@@ -300,7 +309,10 @@ class Tracks {
         need_parts(object, action);
         need_columns(object, action.using_index.empty() ? action.columns : std::vector<std::string>{});
         change(kPart, object, action.part.empty() ? servers_name(action) : action.part);
-        for (const std::string& column : action.columns) change(kStrict, object, column);
+        for (const std::string& column : action.columns) {
+          change(kStrict, object, column);
+          if (!action.check.empty()) need_values(object, column);
+        }
         if (!action.other.name.empty()) refer(action.other);
         if (action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey) {
           change(kKeys, object);
@@ -372,6 +384,7 @@ class Tracks {
       if (!action.computed_from.empty()) std::erase(columns, "");  // what its expressions name is known
       columns.insert(columns.end(), action.computed_from.begin(), action.computed_from.end());
       need_columns(action.on, columns);
+      for (const std::string& column : action.computed_from) need_values(action.on, column);
       need_parts(action.on, action);
       if (const KnownIndex* old = last_index(action.object)) {  // its name is free when its table or column is gone
         need(kItself, old->table);
@@ -403,6 +416,7 @@ class Tracks {
       need(kItself, index->table);
       need_columns(index->table, index->columns);
       change(kPart, index->table, object.name);
+      if (index->unique) change(kTwice, index->table);
     } else if (is_view(object.kind)) {
       const std::vector<ObjectName>* reads = before_.read_by(object);
       if (reads == nullptr) mark_any(footprint.changes, kAnyView);

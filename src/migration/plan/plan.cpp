@@ -510,10 +510,10 @@ class Planner {
         const char* how = &its == &action.object ? "creates" : "gives rights to";
         if (action.kind == ActionKind::kAddColumn) how = "adds a column to";
         if (action.kind == ActionKind::kAlterOther) how = "lets run as its owner";
-        // Rights that an earlier migration gives were meant for the table with that column, or the schema with that
-        // table.
-        const bool only_later = action.kind == ActionKind::kDropColumn ||
-                                (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable);
+        // Rights that an earlier migration gives were meant for the table with that column.
+        const bool only_later = action.kind == ActionKind::kDropColumn;
+        // Many repeat their GRANT ON ALL TABLES in each migration: a table that is about to go has had it.
+        if (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable) continue;
         for (std::string& key : waits ? doors_closed_by(action) : doors_opened_by(action)) {
           Door door{&pending, its.name.empty() ? "what stands in schema " + its.schema : describe(its), how};
           if (const auto other = others.find(key); other != others.end() && !only_later) {

@@ -8,6 +8,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/words.h"
+#include "migration/sql/lexer.h"
 
 namespace syzygy {
 
@@ -27,7 +28,16 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
 // Those of an added column: CHECKs and foreign keys hold from `stage` on, a uniqueness is built at pre-deploy's `step`.
 bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string alter = "ALTER TABLE " + table_of(action);
-  for (const Apart& apart : column_constraints_apart(statement_, action.position, action.object.name, action.part)) {
+  std::vector<std::string> names;  // as the server would choose them
+  const auto is_taken = [&](const std::string& name) {
+    return schema_.constraint(action.object, name) != nullptr || std::ranges::count(names, name) > 0;
+  };
+  for (const Action& part : action.parts) {
+    std::string name = part.part.empty() ? servers_name(part) : part.part;
+    for (int i = 1; part.part.empty() && is_taken(name); ++i) name = servers_name(part) + std::to_string(i);
+    names.push_back(std::move(name));
+  }
+  for (const Apart& apart : column_constraints_apart(statement_, action.position, names)) {
     const std::string drop = alter + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     if (!apart.unique) {
       pieces.push_back(piece(stage, 0, apart.sql, drop));
@@ -47,18 +57,19 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
 // NULL for all: only a CHECK or a uniqueness makes the server read the table.
 Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
   const auto scans = [](const Action& part) { return part.constraint != ConstraintKind::kForeignKey; };
-  if (action.if_exists || std::ranges::none_of(action.parts, scans) ||
-      !std::ranges::all_of(action.parts, &Action::null_passes)) {
-    return std::nullopt;
+  const auto its_own = [](const Action& part) { return part.null_passes && part.columns.size() == 1; };
+  if (std::ranges::none_of(action.parts, scans) || !std::ranges::all_of(action.parts, its_own)) return std::nullopt;
+  // Apart they would lose IF EXISTS, IF NOT EXISTS, and the options of an index.
+  Lexer lexer(Dialect::kPostgres, statement_);
+  for (Lexeme before; const auto token = lexer.next_visible(); before = *token) {
+    if (token->is("EXISTS") || (before.is("WITH") && token->kind == LexemeKind::kOpen)) return std::nullopt;
   }
   ColumnChange change;
   change.drop_constraints = true;
   const auto added = change_added_column(statement_, action.position, change);
   if (!added) return std::nullopt;
   Pieces pieces{principal(pre(0, *added))};
-  // A CHECK that compares it with other columns waits, as it would if it stood alone.
-  const bool alone = std::ranges::all_of(action.parts, [](const Action& part) { return part.columns.size() == 1; });
-  if (!append_constraints(pieces, alone ? Stage::kPreDeploy : Stage::kPostDeploy, 1, action)) return not_taken_apart();
+  if (!append_constraints(pieces, Stage::kPreDeploy, 1, action)) return not_taken_apart();
   return pieces;
 }
 

@@ -276,14 +276,14 @@ std::optional<std::string> using_of(std::string_view statement, std::size_t posi
   return column == nullptr ? std::nullopt : expression_text(column->raw_default);
 }
 
-std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position, const std::string& table,
-                                            const std::string& column_name) {
+std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
+                                            const std::vector<std::string>& names) {
   std::vector<Apart> apart;
   for (std::size_t i = 0;; ++i) {
     auto tree = Tree::read(statement);  // anew for each, since the command is changed in place
     PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
     const PgQuery__ColumnDef* column = column_of(command);
-    if (column == nullptr || i >= column->n_constraints) return apart;
+    if (column == nullptr || i >= column->n_constraints || apart.size() == names.size()) return apart;
     PgQuery__Constraint* constraint = constraint_of(column->constraints[i]);
     if (constraint == nullptr) continue;
     const bool foreign = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
@@ -306,11 +306,7 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
       (unique ? constraint->n_keys : constraint->n_fk_attrs) = 1;
       (unique ? constraint->keys : constraint->fk_attrs) = tree->list({tree->make(node)});
     }
-    name_unless_named(*tree, *constraint,
-                      servers_name({table, column_name,
-                                    foreign  ? "fkey"
-                                    : unique ? "key"
-                                             : "check"}));
+    name_unless_named(*tree, *constraint, names[apart.size()]);
     constraint->skip_validation = unique ? 0 : 1;
     constraint->initially_valid = 0;
     command->subtype = PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint;

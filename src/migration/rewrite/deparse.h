@@ -44,8 +44,9 @@ struct Apart {
   std::string name;
   bool unique = false;
 };
-std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position, const std::string& table,
-                                            const std::string& column);
+// `names`: one for each, in their order, for those that have none.
+std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
+                                            const std::vector<std::string>& names);
 // The CHECKs that a CREATE TABLE or an ALTER TABLE holds, each as ADD CONSTRAINT takes it: "CHECK (a > 0) NO INHERIT".
 std::vector<std::string> checks_of(std::string_view statement);
 // The ALTER TABLE with only its n-th command, an ADD CONSTRAINT, named (unless it is) and NOT VALID.

@@ -158,6 +158,8 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
       same.stage = *options_.unclear;
     } else if (whole.verdict == Verdict::kPostDeploy) {
       same.stage = Stage::kPostDeploy;
+    } else if (meaning.actions.front().kind == ActionKind::kInsert && judged.actions.front().use == Use::kInUse) {
+      same.stage = options_.unclear.value_or(same.stage);  // with the other changes to rows
     }
     // Undone by itself, it must leave the column as old code needs it.
     const Action& only = meaning.actions.front();

@@ -91,7 +91,9 @@ class Splitter {
     if (auto cut = cut_into_pieces(); !cut) return std::unexpected(cut.error());
     if (auto apart = check_columns(); !apart) return std::unexpected(apart.error());
     for (Piece& piece : pieces_) {
-      const Statement written{.text = piece.sql, .offset = 0, .place = {}, .comments = {}};
+      // Without its text a statement needs all columns: so a COMMENT goes with whatever is done to its table.
+      const bool follows = piece.neutral && options_.dialect == Dialect::kPostgres;
+      const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
       piece.footprint = footprint_of(options_.dialect, {written}, {piece.meaning}, directory_);
     }
     place_neutral();
@@ -423,11 +425,16 @@ class Splitter {
     if (!writes || std::ranges::none_of(piece.meaning.names, is_its)) return false;
     if (column.part.empty()) return true;
     Lexer lexer(options_.dialect, piece.sql);
-    Lexeme before;
+    std::array<Lexeme, 3> before{};  // the nearest first
+    const auto is_another = [&](const ObjectName& name) {
+      return !is_its(name) && name.name == name_of(options_.dialect, before[1]);
+    };
     while (const auto token = lexer.next_visible()) {
-      const bool listed = before.is("SELECT") || before.is("DISTINCT") || before.text == "." || before.text == ",";
-      if ((listed && token->text == "*") || (before.is("AS") && token->is("TABLE"))) return true;
-      before = *token;
+      const bool listed = before[0].text == "." ? std::ranges::none_of(piece.meaning.names, is_another)
+                                                : (before[0].is("SELECT") && !before[2].is("EXISTS")) ||
+                                                      before[0].is("DISTINCT") || before[0].text == ",";
+      if ((listed && token->text == "*") || (before[0].is("AS") && token->is("TABLE"))) return true;
+      before = {*token, before[0], before[1]};
       const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
       if (name && name_of(options_.dialect, *token) == column.part) return true;
     }

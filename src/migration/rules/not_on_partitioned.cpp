@@ -24,7 +24,7 @@ void check_key(const Action& key, const ObjectName& table, const std::vector<std
 // The columns of a partition are its table's.
 void check_partition(const Action& action, const Subject& subject, Report& report) {
   const KnownTable* table = subject.schema.table(action.object);
-  if (table == nullptr || table->parent.name.empty()) return;
+  if (table == nullptr || !subject.schema.exists(table->parent) || subject.schema.assumes_anything()) return;
   report.add(
       "changes the columns of " + describe(action.object) + ", which is a partition, and PostgreSQL refuses that",
       "The same on " + sql_name(table->parent) + ", for all its partitions.");

@@ -16,7 +16,7 @@ bool partitions_have(const Action& index_or_foreign_key, const Subject& subject)
   const auto is_it = [&](const auto& entry) {
     const KnownConstraint& one = entry.second;
     return one.valid && one.columns == made.columns && same_object(one.other, made.other) &&
-           one.cascade == made.cascade;
+           one.cascade == made.cascade && one.deferrable == made.deferrable;
   };
   const auto partitions = subject.schema.partitions_of(table_of(made, subject.schema));
   return !partitions.empty() && std::ranges::all_of(partitions, [&](const KnownTable* partition) {

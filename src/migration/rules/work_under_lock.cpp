@@ -15,7 +15,11 @@ bool reads_much(const Action& action, const Subject& subject) {
     return is_relation(name.kind) && !is_of_catalogue(name) && !subject.is_new(name) &&
            !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
   };
-  if (action.note == kReadsInBody) return is_large(action.object);
+  if (action.note == kReadsInBody) {  // a variable looks like a column there: a WHERE beside a key is taken to use it
+    const bool keyed =
+        std::ranges::count(action.columns, "where") > 0 && subject.schema.finds_one(action.object, action.columns);
+    return !keyed && is_large(action.object);
+  }
   return std::ranges::any_of(subject.meanings[subject.index].names, [&](const ObjectName& name) {
     if (!of_itself && same_object(name, action.object)) return false;
     const auto* const below =

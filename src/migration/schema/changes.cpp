@@ -158,6 +158,7 @@ void Schema::create(const Action& action) {
     Action named = action;
     named.object.name = servers_name(words);
     if (!exists(named.object) && std::ranges::find(action.columns, "") == action.columns.end()) return create(named);
+    unnamed_indexes_ = true;
     return touch(action.on).count_index({.columns = action.columns, .computed_from = action.computed_from}, 1);
   }
   const std::string key = key_of(object);
@@ -216,6 +217,7 @@ void Schema::create(const Action& action) {
 }
 
 void Schema::create_index(const Action& action) {
+  if (action.constraint == ConstraintKind::kUnique && exists(action.on)) objects_.at(key_of(action.on)).keyed = true;
   KnownIndex index{.name = action.object,
                    .table = action.on,
                    .columns = action.columns,
@@ -275,6 +277,7 @@ void Schema::create_table(const Action& action) {
   if (table.partitioned) table.placed_by = action.computed_from;
   table.whole = action.note != "AS";
   if (!action.other.name.empty()) {
+    unnamed_indexes_ = true;
     const KnownTable* like = this->table(action.other);
     table.whole = like != nullptr && action.note != "INHERITS";  // it has what any of its parents has, or gets later
     for (const auto& [name, column] : like != nullptr ? like->columns : decltype(like->columns)()) {
@@ -322,6 +325,7 @@ void Schema::rename(const Action& action) {
   const std::string from = key_of(action.object);
   const std::string to = key_of(renamed);
   if (from == to) return;
+  if (renamed.kind == ObjectKind::kSchema) assume_anything();  // what stands in it is not followed
   revoked_.erase(from);
   Known moved{.kind = action.object.kind};
   if (const auto known = objects_.find(from); known != objects_.end()) {
@@ -402,6 +406,7 @@ void Schema::rename_part(const Action& action) {
     note_type(found->first, column.mapped());
     table.columns.insert(std::move(column));
   }
+  std::ranges::replace(table.placed_by, action.part, action.new_name);
   std::vector<KnownIndex> indexes = take_indexes(table, action.part);
   if (auto count = table.indexed.extract(action.part)) table.indexed[action.new_name] = std::move(count.mapped());
   for (KnownIndex& index : indexes) {
@@ -425,6 +430,7 @@ void Schema::alter(const Action& action) {
   const ObjectName& object = action.object;
   if (object.kind == ObjectKind::kDomain) return alter_domain(action);
   if (action.on.kind == ObjectKind::kFunction) return note_rights(action);
+  if (action.kind == ActionKind::kGrant && exists(action.on)) objects_.at(key_of(action.on)).granted = true;
   if (object.kind == ObjectKind::kFunction && action.default_kind != DefaultKind::kNone && exists(object)) {
     objects_.at(key_of(object)).stable = action.default_kind == DefaultKind::kStable;
   }
@@ -539,6 +545,7 @@ void Schema::alter_table(const Action& action) {
                             .valid = !action.not_valid,
                             .null_passes = action.null_passes,
                             .cascade = action.cascade,
+                            .deferrable = action.deferrable,
                             .check = action.check,
                             .since = migration_};
       if (const KnownIndex* taken =

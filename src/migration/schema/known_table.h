@@ -36,7 +36,8 @@ struct KnownConstraint {
   ObjectName other = {};
   bool valid = true;
   bool null_passes = false;
-  bool cascade = false;    // a foreign key whose rows follow those that they refer to
+  bool cascade = false;  // a foreign key whose rows follow those that they refer to
+  bool deferrable = false;
   std::string check = {};  // its condition, for implies()
   std::size_t since = 0;   // the migration that added it
 };
@@ -50,7 +51,7 @@ struct KnownIndex {
   std::vector<std::string> computed_from = {};
   std::string check = {};                  // its WHERE
   std::vector<std::string> included = {};  // INCLUDE
-  std::string method = {};                 // "btree"
+  std::string method = {};                 // as Action::type
 };
 
 struct KnownTable {

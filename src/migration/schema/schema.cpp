@@ -85,6 +85,16 @@ bool Schema::has_index_like(const KnownTable& table, const Action& created) cons
   });
 }
 
+bool Schema::is_granted(const ObjectName& relation) const {
+  const Known* known = find(key_of(relation));
+  return known != nullptr && known->granted;
+}
+
+bool Schema::is_keyed(const ObjectName& relation) const {
+  const Known* known = find(key_of(relation));
+  return known != nullptr && known->keyed;
+}
+
 bool Schema::is_stable(const ObjectName& routine) const {
   return body_of(routine) != nullptr && find(key_of(routine))->stable;
 }
@@ -205,6 +215,8 @@ bool Schema::may_exist(const ObjectName& object) const {
 }
 
 bool Schema::may_exist(const Action& dropped) const {
+  if (unnamed_indexes_ && dropped.object.kind == ObjectKind::kIndex && dropped.object.name.contains("_idx"))
+    return true;
   if (others_ != Others::kNothing || dropped.object.kind != ObjectKind::kPolicy) return may_exist(dropped.object);
   if (objects_.contains(key_of(dropped.object) + detail_of(dropped))) return true;
   // Whose it is, is not followed through a new name of its own or of its table.

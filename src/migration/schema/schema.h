@@ -51,6 +51,7 @@ class Schema {
     others_ = Others::kAnything;
     revoked_.clear();
   }
+  [[nodiscard]] bool assumes_anything() const { return others_ == Others::kAnything; }
   void assume_all_tables_known() { others_ = Others::kNoTables; }
 
   // Nullptr where it is not known how it was created; column() and constraint() know what was done to it since.
@@ -90,6 +91,9 @@ class Schema {
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
 
+  // Since it was created, a migration has granted rights to it by name; has given it a unique index.
+  [[nodiscard]] bool is_granted(const ObjectName& relation) const;
+  [[nodiscard]] bool is_keyed(const ObjectName& relation) const;
   // What a view reads; nullptr: no migration said it.
   [[nodiscard]] const std::vector<ObjectName>* read_by(const ObjectName& view) const;
 
@@ -132,6 +136,8 @@ class Schema {
     bool perhaps = false;
     bool gone = false;
     bool stable = false;
+    bool granted = false;
+    bool keyed = false;
     std::size_t renamed_in = 0;
     std::size_t replaced_in = 0;
     std::vector<Action> body = {};
@@ -175,6 +181,7 @@ class Schema {
   std::set<std::string, std::less<>> domains_;  // those with constraints
   // By routine: what it takes, and a role that may not call it.
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
+  bool unnamed_indexes_ = false;  // there may be some whose names the server has chosen, and we have not guessed
   Others others_ = Others::kNothing;
   std::size_t migration_ = 1;
   std::size_t plan_ = 0;

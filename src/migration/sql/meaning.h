@@ -99,8 +99,9 @@ struct Action {
   ObjectName on;     // the table of an index, trigger, policy or rule
   std::string part;  // the column, constraint or enum value of the object
   std::string new_name;
-  std::string type;  // of an added or altered column: "varchar(20)", "public.mood"; what a domain is made of; of a
-                     // function: "(int4,text)", or empty where DROP does not say; an index's method
+  std::string
+      type;  // of an added or altered column: "varchar(20)", "public.mood"; what a domain is made of; of a
+             // function: "(int4,text)", or empty where DROP does not say; an index's method and operator classes
   ConstraintKind constraint = ConstraintKind::kNone;  // added; of a column or an index: kUnique, kPrimaryKey ...
   bool not_null = false;                              // the added column takes no NULL
   bool fills_itself = false;  // the added column has a value without being named: DEFAULT, identity, serial, generated
@@ -117,19 +118,19 @@ struct Action {
   bool cascade = false;      // CASCADE; of a foreign key: its rows follow the rows that they refer to
   bool whole_table = false;  // UPDATE, DELETE without WHERE
   DefaultKind default_kind =
-      DefaultKind::kNone;              // of an added column, or the one that is set; what a routine says of itself
-  bool generated = false;              // the added column is GENERATED ALWAYS AS (...) STORED
-  bool identity = false;               // the added column, or what is set, is an identity
-  bool serial = false;                 // the added column's type is serial, bigserial, smallserial
-  std::vector<std::string> columns;    // of a constraint or an index; "" stands for an expression; of a
-                                       // CHECK those that it names; a view's, where they are known; an
-                                       // enum's values; the schemas of SET search_path
-  bool null_passes = false;            // a CHECK: holds where all of `columns` are NULL; a foreign key or a
-                                       // uniqueness: where one of them is
-  std::vector<std::string> spared_by;  // it holds, too, where any of these is NULL: c IS NULL OR ..., UNIQUE (lower(c))
-  std::string only_not_null;           // the column c of CHECK (c IS NOT NULL), where that is all of it
-  std::string check;                   // a CHECK's condition, or an index's WHERE, as implies() reads it
-  std::vector<std::string> found_by;   // the columns that the WHERE over one table compares with constants
+      DefaultKind::kNone;                  // of an added column, or the one that is set; what a routine says of itself
+  bool generated = false;                  // the added column is GENERATED ALWAYS AS (...) STORED
+  bool identity = false;                   // the added column, or what is set, is an identity
+  bool serial = false;                     // the added column's type is serial, bigserial, smallserial
+  std::vector<std::string> columns;        // of a constraint or an index; "" stands for an expression; of a
+                                           // CHECK those that it names; a view's, where they are known; an
+                                           // enum's values; the schemas of SET search_path
+  bool null_passes = false;                // a CHECK: holds where all of `columns` are NULL; a foreign key or a
+                                           // uniqueness: where one of them is
+  std::vector<std::string> spared_by;      // a unique index holds, too, where one of these is NULL: (lower(c)), WHERE c
+  std::string only_not_null;               // the column c of CHECK (c IS NOT NULL), where that is all of it
+  std::string check;                       // a CHECK's condition, or an index's WHERE, as implies() reads it
+  std::vector<std::string> found_by;       // the columns that the WHERE over one table compares with constants
   std::vector<std::string> computed_from;  // the columns that PARTITION BY names, or an index's expressions and WHERE
   std::vector<std::string> casts;          // the types through which USING takes a column to its new one
   std::vector<std::string> roles;          // who gets or loses rights; "": PUBLIC
@@ -170,7 +171,7 @@ Meaning read_meaning(Dialect dialect, std::string_view statement);
 std::vector<const Action*> in_order(const Meaning& meaning);
 
 // The columns that a query, an UPDATE, a DELETE or a policy of PostgreSQL names, of whichever relation. Nullopt: it may
-// look at all of them (*, a whole row, NATURAL JOIN), or it is another statement.
+// look at all of them (*, a whole row, NATURAL JOIN, GROUP BY a key), or it is another statement.
 std::optional<std::vector<std::string>> columns_named_by(std::string_view statement);
 
 // The byte of the statement at which the action's own clause begins: the n-th command of an ALTER TABLE, the n-th

@@ -167,16 +167,20 @@ class Judge {
     judged.judgement = judge(action, judged.use);
     if (witness_) witness_(action, action, statement_, judged);
     schema_.apply(action);
-    if (action.constraint == ConstraintKind::kUnique && judged.use == Use::kInUse) note_left_null(action);
+    if (action.constraint != ConstraintKind::kNone && judged.use == Use::kInUse) note_relied_on(action);
     return judged;
   }
 
-  void note_left_null(const Action& unique) {
-    const ObjectName& table = unique.on.name.empty() ? unique.object : unique.on;
-    for (const auto* columns : {&unique.columns, &unique.spared_by}) {
-      for (const std::string& column : *columns) {
-        if (schema_.starts_null(table, column)) left_null_.insert(key_of(table) + column);
-      }
+  // Old code keeps the constraint for what it leaves in new columns: the rest of the migration must not change that.
+  void note_relied_on(const Action& constraint) {
+    const ObjectName& table = constraint.on.name.empty() ? constraint.object : constraint.on;
+    const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
+    for (const std::string& column : constraint.columns) {
+      if (constraint.constraint == ConstraintKind::kUnique && is_null(column)) unique_.insert(key_of(table) + column);
+    }
+    if (holds_for_old_code(constraint, is_null)) return;
+    for (const std::string& column : constraint.spared_by) {
+      if (is_null(column)) left_null_.insert(key_of(table) + column);
     }
   }
 
@@ -218,6 +222,10 @@ class Judge {
         if (its.verdict != Verdict::kNeutral) its.why += ", which no migration before it has made";
         return its;
       }
+      if (const auto lost = ends && use == Use::kInUse ? lost_with(action.object) : ""; !lost.empty()) {
+        return ambiguous("makes " + describe(action.object) + " anew without " + lost +
+                         ", which old code may need; make that anew, too");
+      }
       if (ends && use == Use::kInUse) return is_as_good(action) ? neutral("makes it anew") : judge_made_anew(action);
       const bool unique = creates(action) && action.object.kind == ObjectKind::kIndex &&
                           action.constraint != ConstraintKind::kNone && use == Use::kInUse;
@@ -244,11 +252,16 @@ class Judge {
                                           ObjectKind::kPolicy};
     if (!gone.if_exists || std::ranges::find(kKinds, gone.object.kind) == kKinds.end()) return false;
     const Meaning* again = story_.made_anew_by(gone);
-    if (again == nullptr || again->actions.size() != 1) return false;
-    if (schema_.use_of(gone.on) == Use::kPerhapsNew)
-      return true;  // a policy comes with its table, as row security does
-    if (schema_.may_exist(gone)) return false;
+    if (again == nullptr || again->actions.size() != 1 || schema_.may_exist(gone)) return false;
+    if (schema_.use_of(gone.on) == Use::kPerhapsNew) return true;  // a policy comes with its table
     return std::ranges::any_of(again->names, [&](const ObjectName& name) { return schema_.is_own(name); });
+  }
+
+  // What earlier migrations gave a view, and this one does not give the new one; empty: nothing.
+  [[nodiscard]] std::string lost_with(const ObjectName& view) const {
+    if (view.kind != ObjectKind::kView && view.kind != ObjectKind::kMaterializedView) return {};
+    if (schema_.is_granted(view) && !story_.grants(view)) return "its GRANT";
+    return schema_.is_keyed(view) && !story_.keys(view) ? "its unique index" : "";
   }
 
   // The old one's columns, or values, are all in the new one.
@@ -321,9 +334,10 @@ class Judge {
         return pre("drops NOT NULL from " + part_of(action, "column"));
       case ActionKind::kSetDefault:
         if (action.note == kSetsExpression) return pre("computes " + part_of(action, "column") + " in another way");
-        if (action.default_kind == DefaultKind::kConstant && left_null_.contains(key_of(object) + action.part)) {
+        if (left_null_.contains(key_of(object) + action.part) ||
+            (action.default_kind == DefaultKind::kConstant && unique_.contains(key_of(object) + action.part))) {
           return ambiguous("gives " + part_of(action, "column") +
-                           ", which is unique, one default for all rows that old code inserts");
+                           " a default, and old code keeps its new constraint only while it is NULL");
         }
         return pre("sets a default of " + part_of(action, "column"));
       case ActionKind::kDropDefault:
@@ -359,7 +373,8 @@ class Judge {
         return ambiguous("inserts rows into " + describe(object) + ", and which code needs them cannot be told");
       case ActionKind::kUpdate:
         if (!action.columns.empty() && std::ranges::all_of(action.columns, [&](const std::string& column) {
-              return schema_.use_of_column(object, column) == Use::kNew;
+              return schema_.use_of_column(object, column) == Use::kNew &&
+                     !left_null_.contains(key_of(object) + column);
             })) {
           filled_.insert(key_of(object));
           return pre("fills columns of " + describe(object) + " that are new here");
@@ -499,6 +514,8 @@ class Judge {
       for (const KnownConstraint* old : schema_.lived_with(action)) {
         const bool in_its_place =
             old->name == action.part || (old->kind == ConstraintKind::kCheck && old->columns == action.columns);
+        const KnownColumn* proved = schema_.column(action.object, old->only_not_null);
+        if (proved != nullptr && proved->not_null) continue;  // it has served
         if (!in_its_place || schema_.constraint(action.object, old->name) != nullptr) continue;
         if (old->kind == ConstraintKind::kCheck && implies(action.check, old->check)) break;  // stricter
         return ambiguous("replaces constraint " + old->name + " of " + describe(action.object) +
@@ -583,7 +600,8 @@ class Judge {
   std::size_t statement_ = 0;
   std::set<const Action*> secures_first_;  // ENABLE behind a DISABLE that did nothing
   std::set<std::string> filled_;           // tables whose new columns an UPDATE has filled
-  std::set<std::string> left_null_;  // new columns, by table and name, that are unique since old code leaves them NULL
+  std::set<std::string> unique_;     // new columns, by table and name, that are so since old code leaves them NULL
+  std::set<std::string> left_null_;  // and those whose NULL spares old code a constraint
   std::set<std::string> renamed_;    // columns, by table and new name
   std::set<std::string> kept_;       // constraints that old code keeps, by table and name
 };

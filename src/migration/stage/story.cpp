@@ -61,6 +61,8 @@ Story::Story(const std::vector<Meaning>& migration, bool no_transaction) {
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
     if (action.kind == ActionKind::kRestrict && action.note == kSecuresRows) secured_.insert(key_of(action.object));
+    if (action.kind == ActionKind::kGrant) granted_.insert(key_of(action.on));
+    if (makes(action) && action.constraint == ConstraintKind::kUnique) keyed_.insert(key_of(action.on));
   }
   // Where nothing is dropped or renamed, nothing takes its place.
   const bool things_go = std::ranges::any_of(moments, [](const Moment& moment) {
@@ -272,6 +274,12 @@ const Action* Story::given_back_by(const Action& action) const {
 bool Story::takes_place_of_dropped(const ObjectName& object) const {
   return !heirs_.empty() && !object.name.empty() && heirs_.contains(key_of(object));
 }
+
+bool Story::grants(const ObjectName& relation) const {
+  return granted_.contains(key_of(relation)) || granted_.contains(key_of({relation.kind, relation.schema, ""}));
+}
+
+bool Story::keys(const ObjectName& relation) const { return keyed_.contains(key_of(relation)); }
 
 bool Story::secures(const ObjectName& table) const { return secured_.contains(key_of(table)); }
 

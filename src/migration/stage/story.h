@@ -40,6 +40,9 @@ class Story {
   [[nodiscard]] bool takes_place_of_dropped(const ObjectName& object) const;
   // The migration turns row level security on for that table.
   [[nodiscard]] bool secures(const ObjectName& table) const;
+  // It grants rights to the relation, or to all of its schema; it creates a unique index on it.
+  [[nodiscard]] bool grants(const ObjectName& relation) const;
+  [[nodiscard]] bool keys(const ObjectName& relation) const;
 
  private:
   struct Moment {
@@ -67,6 +70,8 @@ class Story {
   std::map<std::string, std::vector<Anew>> anew_;  // by key_of()
   std::unordered_map<const Action*, const Action*> back_;
   std::set<std::string> secured_;  // tables, by key_of()
+  std::set<std::string> granted_;  // the same
+  std::set<std::string> keyed_;    // the same
   std::set<std::string> heirs_;    // tables and schemas, by key_of()
 };
 

@@ -32,17 +32,13 @@ std::string bare_column(const JsonValue& expression) {
   return fields.empty() ? std::string() : string_of(fields.back());
 }
 
-// The columns of "c IS NULL OR ...".
-std::vector<std::string> may_be_null(const JsonValue& expression) {
-  std::vector<std::string> columns;
+// "c IS NULL OR ..."
+bool lets_null_in(const JsonValue& expression) {
   const auto& joined = child(expression, "BoolExpr");
-  if (view(joined, "boolop") != "OR_EXPR") return columns;
-  for (const JsonValue& part : list(joined, "args")) {
-    const auto& test = child(part, "NullTest");
-    std::string column = bare_column(child(test, "arg"));
-    if (view(test, "nulltesttype") == "IS_NULL" && !column.empty()) columns.push_back(std::move(column));
-  }
-  return columns;
+  return view(joined, "boolop") == "OR_EXPR" && std::ranges::any_of(list(joined, "args"), [](const JsonValue& part) {
+           const auto& test = child(part, "NullTest");
+           return view(test, "nulltesttype") == "IS_NULL" && child(test, "arg").contains("ColumnRef");
+         });
 }
 
 // The column of "c IS NOT NULL" or "NOT c IS NULL", where that is the whole expression.
@@ -93,8 +89,7 @@ void read_check(const JsonValue& expression, Action& action) {
     if (std::ranges::find(action.columns, column) == action.columns.end()) action.columns.push_back(std::move(column));
     return false;
   });
-  action.spared_by = may_be_null(expression);
-  action.null_passes = action.null_passes || !action.spared_by.empty();
+  action.null_passes = action.null_passes || lets_null_in(expression);
 }
 
 // A CHECK holds where this one column is NULL, whatever the others are. Its depth is bounded by kParseDepthMax.
@@ -111,10 +106,8 @@ bool passes_without(const JsonValue& expression, const std::string& column) {
 
 // What the server calls a query's column that has no AS; empty: not known.
 std::string own_name(const JsonValue& expression) {
-  const JsonValue* inner = &expression;
-  while (inner->contains("TypeCast")) inner = &child(child(*inner, "TypeCast"), "arg");
-  const JsonValue& names = inner->contains("FuncCall") ? list(child(*inner, "FuncCall"), "funcname")
-                                                       : list(child(*inner, "ColumnRef"), "fields");
+  const JsonValue& names = expression.contains("FuncCall") ? list(child(expression, "FuncCall"), "funcname")
+                                                           : list(child(expression, "ColumnRef"), "fields");
   return names.empty() ? std::string() : string_of(names.back());
 }
 

@@ -77,7 +77,8 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
   std::set<std::string> rows;  // what a whole one can be called
   bool all = false;
   node.walk([&](std::string_view key, const JsonValue& found) {
-    all = all || key == "A_Star" || key == "InsertStmt" || flag(found, "isNatural") || found.contains("colnames");
+    all = all || key == "A_Star" || key == "InsertStmt" || flag(found, "isNatural") || found.contains("colnames") ||
+          found.contains("groupClause");
     for (const char* name : {"relname", "aliasname"}) {
       if (found.contains(name)) rows.insert(text(found, name));
     }

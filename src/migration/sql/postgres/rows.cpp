@@ -29,6 +29,33 @@ bool is_nought(const JsonValue& count) {
   return constant.contains("ival") && !child(constant, "ival").contains("ival");
 }
 
+// The column of SELECT max(id) or coalesce(max(id), 0) + 1, which its index finds at once; else none.
+std::vector<std::string> extreme_of(const JsonValue& select) {
+  std::vector<std::string> columns;
+  bool more = select.contains("groupClause");
+  list(select, "targetList").walk([&](std::string_view key, const JsonValue& found) {
+    more = more || key == "ColumnRef" || flag(found, "agg_star") || found.contains("over");
+    const JsonValue& name = list(found, "funcname");
+    if (name.empty() || (view_of(name.back()) != "max" && view_of(name.back()) != "min")) return true;
+    for (const JsonValue& argument : list(found, "args")) columns.push_back(column_of(argument));
+    return false;
+  });
+  if (more || columns.size() != 1) columns.clear();
+  return columns;
+}
+
+// LIMIT 1 of whatever comes first.
+bool takes_any_row(const JsonValue& select) {
+  if (number(child(child(child(select, "limitCount"), "A_Const"), "ival"), "ival") != 1) return false;
+  bool plain = std::ranges::none_of(
+      select, [](const JsonValue& one) { return one.key().ends_with("Clause") && one.key() != "fromClause"; });
+  select.walk([&](std::string_view key, const JsonValue&) {
+    plain = plain && key != "FuncCall" && key != "SelectStmt" && key != "JoinExpr";
+    return plain;
+  });
+  return plain;
+}
+
 // VALUES, or a SELECT without FROM, reads what its subqueries read.
 void take_subqueries(const JsonValue& values, Action& action) {
   bool keyed = true;
@@ -106,9 +133,11 @@ void take_rows(const JsonValue& select, Action& action) {
   const bool relations = std::ranges::any_of(
       from, [](const JsonValue& one) { return !one.contains("RangeFunction") && !one.contains("RangeTableFunc"); });
   const auto& where = child(select, "whereClause");
-  if (!relations || is_never(where) || is_nought(child(select, "limitCount"))) return;
+  if (!relations || is_never(where) || is_nought(child(select, "limitCount")) || takes_any_row(select)) return;
   action.reads_rows = true;
-  if (from.size() == 1 && from.front().contains("RangeVar")) action.found_by = found_by(where);
+  if (from.size() == 1 && from.front().contains("RangeVar")) {
+    action.found_by = where.empty() ? extreme_of(select) : found_by(where);
+  }
 }
 
 }  // namespace syzygy::postgres

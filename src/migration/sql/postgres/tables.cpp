@@ -212,6 +212,7 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   }
   for (const auto& element : list(node, "indexParams")) {
     action.columns.push_back(text(child(element, "IndexElem"), "name"));
+    for (const auto& word : list(child(element, "IndexElem"), "opclass")) action.type += ' ' + string_of(word);
     if (!action.columns.back().empty()) continue;
     add_columns(child(element, "IndexElem"), action.computed_from);
     if (action.null_passes) action.spared_by.push_back(null_with(child(child(element, "IndexElem"), "expr")));
