@@ -61,8 +61,10 @@ Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
   if (std::ranges::none_of(action.parts, scans) || !std::ranges::all_of(action.parts, its_own)) return std::nullopt;
   // Apart they would lose IF EXISTS, IF NOT EXISTS, and the options of an index.
   Lexer lexer(Dialect::kPostgres, statement_);
-  for (Lexeme before; const auto token = lexer.next_visible(); before = *token) {
+  Lexeme before;
+  while (const auto token = lexer.next_visible()) {
     if (token->is("EXISTS") || (before.is("WITH") && token->kind == LexemeKind::kOpen)) return std::nullopt;
+    before = *token;
   }
   ColumnChange change;
   change.drop_constraints = true;
