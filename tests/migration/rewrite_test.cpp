@@ -120,6 +120,8 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
               HasSubstr("would copy table t"));
   EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT * FROM t; ALTER TABLE t DROP a"),
               HasSubstr("would copy column a"));
+  EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT a FROM t LIMIT 1; ALTER TABLE t DROP a"),
+              HasSubstr("would copy column a"));
   EXPECT_THAT(split_of("", "SELECT set_config('a.b', '', false), nextval('q'); DROP TABLE t" + more),
               HasSubstr("must move only once"));
   EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT u.* FROM u WHERE EXISTS (SELECT * FROM t); ALTER TABLE t DROP a"),

@@ -107,6 +107,7 @@ TEST(Rules, KnowTheSameInOtherWords) {
   const std::string locked = "ALTER TABLE orders ADD a int; CREATE TABLE n (a int);";
   EXPECT_TRUE(told("work-under-lock", "", locked + "INSERT INTO orders (id) SELECT -id FROM orders"));
   EXPECT_TRUE(told("work-under-lock", "", locked + "UPDATE n SET a = total FROM orders"));
+  EXPECT_FALSE(told("work-under-lock", "", locked + "SELECT 1 FROM orders LIMIT 1"));
   EXPECT_FALSE(told("work-under-lock", "", locked + "UPDATE orders SET a = 1 WHERE id = ANY (ARRAY[1, 2])"));
   EXPECT_FALSE(told("work-under-lock", "", locked + "ALTER TABLE n VALIDATE CONSTRAINT c"));
   EXPECT_TRUE(told("work-under-lock", "", locked + "INSERT INTO n VALUES ((SELECT sum(total) FROM orders))"));

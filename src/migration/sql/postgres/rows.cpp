@@ -133,7 +133,8 @@ void take_rows(const JsonValue& select, Action& action) {
   const bool relations = std::ranges::any_of(
       from, [](const JsonValue& one) { return !one.contains("RangeFunction") && !one.contains("RangeTableFunc"); });
   const auto& where = child(select, "whereClause");
-  if (!relations || is_never(where) || is_nought(child(select, "limitCount")) || takes_any_row(select)) return;
+  if (!relations || is_never(where) || is_nought(child(select, "limitCount"))) return;
+  if (action.kind == ActionKind::kSelect && takes_any_row(select)) return;  // written somewhere, one row is a copy
   action.reads_rows = true;
   if (from.size() == 1 && from.front().contains("RangeVar")) {
     action.found_by = where.empty() ? extreme_of(select) : found_by(where);
