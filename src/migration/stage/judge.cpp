@@ -216,17 +216,7 @@ class Judge {
     }
     if (use != Use::kTemporary && story_.is_made_anew(action)) {
       const bool ends = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
-      if (ends && use == Use::kInUse && drops_nothing(action)) {
-        const Action& made = story_.made_anew_by(action)->actions.front();
-        Judgement its = judge_in_use(made);
-        if (its.verdict != Verdict::kNeutral) its.why += ", which no migration before it has made";
-        return its;
-      }
-      if (const auto lost = ends && use == Use::kInUse ? lost_with(action.object) : ""; !lost.empty()) {
-        return ambiguous("makes " + describe(action.object) + " anew without " + lost +
-                         ", which old code may need; make that anew, too");
-      }
-      if (ends && use == Use::kInUse) return is_as_good(action) ? neutral("makes it anew") : judge_made_anew(action);
+      if (ends && use == Use::kInUse) return judge_replaced(action);
       const bool unique = creates(action) && action.object.kind == ObjectKind::kIndex &&
                           action.constraint != ConstraintKind::kNone && use == Use::kInUse;
       if (unique && !old_code_keeps(action, action.on)) return judge_new_index(action);  // keeps more out than before
@@ -243,6 +233,20 @@ class Judge {
       return pre("concerns " + describe(itself ? action.object : action.on) + ", which is new here");
     }
     return judge_in_use(action);
+  }
+
+  // What is in use goes, and the migration makes another one of its name.
+  Judgement judge_replaced(const Action& gone) {
+    if (drops_nothing(gone)) {
+      Judgement its = judge_in_use(story_.made_anew_by(gone)->actions.front());
+      if (its.verdict != Verdict::kNeutral) its.why += ", which no migration before it has made";
+      return its;
+    }
+    if (const std::string lost = lost_with(gone.object); !lost.empty()) {
+      return ambiguous("makes " + describe(gone.object) + " anew without " + lost +
+                       ", which old code may need; make that anew, too");
+    }
+    return is_as_good(gone) ? neutral("makes it anew") : judge_made_anew(gone);
   }
 
   // DROP ... IF EXISTS so that the file can run twice: no migration has made the thing, and one has made what it stands

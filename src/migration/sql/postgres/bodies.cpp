@@ -175,17 +175,10 @@ class Body {
   int depth_;
 };
 
-std::string option_text(const JsonValue& options, std::string_view name, std::size_t index = 0) {
-  for (const auto& option : options) {
-    const auto& element = child(option, "DefElem");
-    if (text(element, "defname") != name) continue;
-    const auto& argument = child(element, "arg");
-    if (argument.contains("String")) return text(child(argument, "String"), "sval");
-    const JsonValue& items = list(child(argument, "List"), "items");
-    return index < items.size() ? string_of(*std::next(items.begin(), static_cast<std::ptrdiff_t>(index)))
-                                : std::string();
-  }
-  return {};
+std::string option_text(const JsonValue& options, std::string_view name) {
+  const JsonValue& value = option_value(options, name);
+  const JsonValue& items = list(child(value, "List"), "items");
+  return string_of(items.empty() ? value : items.front());
 }
 
 }  // namespace

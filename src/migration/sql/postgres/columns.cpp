@@ -27,11 +27,6 @@ bool is_serial(std::string_view type) {
   return std::ranges::find(kSerials, type) != kSerials.end();
 }
 
-std::string bare_column(const JsonValue& expression) {
-  const JsonValue& fields = list(child(expression, "ColumnRef"), "fields");
-  return fields.empty() ? std::string() : string_of(fields.back());
-}
-
 // "c IS NULL OR ..."
 bool lets_null_in(const JsonValue& expression) {
   const auto& joined = child(expression, "BoolExpr");
@@ -46,7 +41,7 @@ std::string not_null_column(const JsonValue& expression) {
   const auto& joined = child(expression, "BoolExpr");
   const bool negated = view(joined, "boolop") == "NOT_EXPR";
   const auto& test = child(negated ? list(joined, "args").front() : expression, "NullTest");
-  return view(test, "nulltesttype") == (negated ? "IS_NULL" : "IS_NOT_NULL") ? bare_column(child(test, "arg")) : "";
+  return view(test, "nulltesttype") == (negated ? "IS_NULL" : "IS_NOT_NULL") ? column_of(child(test, "arg")) : "";
 }
 
 // A call that gives NULL for a NULL.
@@ -124,11 +119,11 @@ std::string null_with(const JsonValue& expression) {
   while (is_strict_call(child(*inner, "FuncCall")) && !list(child(*inner, "FuncCall"), "args").empty()) {
     inner = &list(child(*inner, "FuncCall"), "args").front();
   }
-  return bare_column(*inner);
+  return column_of(*inner);
 }
 
 std::string left_out_with(const JsonValue& condition) {
-  return condition.contains("ColumnRef") ? bare_column(condition) : not_null_column(condition);
+  return condition.contains("ColumnRef") ? column_of(condition) : not_null_column(condition);
 }
 
 bool is_builtin(const JsonValue& names) {

@@ -67,15 +67,8 @@ std::string signature(const std::vector<std::string>& types) {
   return "(" + all + ")";
 }
 
-// Of the options of a routine; empty: it does not say.
-const JsonValue& routine_option(const JsonValue& options, std::string_view name) {
-  const auto is_it = [&](const JsonValue& option) { return view(child(option, "DefElem"), "defname") == name; };
-  const auto found = std::ranges::find_if(options, is_it);
-  return child(child(found != options.end() ? *found : options, "DefElem"), "arg");
-}
-
 DefaultKind declared_volatility(const JsonValue& options) {
-  const std::string_view said = view_of(routine_option(options, "volatility"));
+  const std::string_view said = view_of(option_value(options, "volatility"));
   return said.empty() ? DefaultKind::kNone : said == "volatile" ? DefaultKind::kVolatile : DefaultKind::kStable;
 }
 
@@ -84,7 +77,7 @@ void read_alter_function(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kAlterOther, qualified(list(routine, "objname"), ObjectKind::kFunction));
   action.type = signature_of(routine);
   action.default_kind = declared_volatility(list(node, "actions"));
-  if (flag(child(routine_option(list(node, "actions"), "security"), "Boolean"), "boolval")) action.note = kRunsAsOwner;
+  if (flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval")) action.note = kRunsAsOwner;
   meaning.actions.push_back(std::move(action));
 }
 

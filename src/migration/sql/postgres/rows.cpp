@@ -14,11 +14,6 @@ bool is_constant(const JsonValue& expression) {
   return constant;
 }
 
-std::string column_of(const JsonValue& expression) {
-  const JsonValue& fields = list(child(expression, "ColumnRef"), "fields");
-  return fields.empty() ? std::string() : string_of(fields.back());
-}
-
 bool is_equation(const JsonValue& compared, std::string_view kind) {
   const JsonValue& sign = list(compared, "name");
   return view(compared, "kind") == kind && sign.size() == 1 && view_of(sign.front()) == "=";

@@ -42,6 +42,19 @@ std::vector<std::string> strings(const JsonValue& items) {
   return found;
 }
 
+std::string column_of(const JsonValue& expression) {
+  const JsonValue& fields = list(child(expression, "ColumnRef"), "fields");
+  return fields.empty() ? std::string() : string_of(fields.back());
+}
+
+const JsonValue& option_value(const JsonValue& options, std::string_view name) {
+  for (const JsonValue& option : options) {
+    const auto& element = child(option, "DefElem");
+    if (view(element, "defname") == name) return child(element, "arg");
+  }
+  return kNothing;
+}
+
 bool is_temporary(const JsonValue& range_var) { return view(range_var, "relpersistence") == "t"; }
 
 ObjectName relation(const JsonValue& range_var, ObjectKind kind) {

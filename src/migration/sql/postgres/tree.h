@@ -34,4 +34,7 @@ std::string spoken(std::string_view object_type);
 bool has_option(const JsonValue& options, std::string_view name);
 bool option_is_off(const JsonValue& options, std::string_view name);
 
+std::string column_of(const JsonValue& expression);                              // empty: it is more than a column
+const JsonValue& option_value(const JsonValue& options, std::string_view name);  // empty: it is not given
+
 }  // namespace syzygy::postgres
