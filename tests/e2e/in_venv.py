@@ -9,9 +9,10 @@ import os
 import shutil
 import subprocess
 import sys
-import venv
 
 REQUIREMENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "requirements.txt")
+# Prefer the system's Python to one that pyenv or conda puts on PATH: it is the one that a fresh machine has.
+PYTHON = os.path.realpath("/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable)
 
 
 def main() -> int:
@@ -29,7 +30,7 @@ def main() -> int:
 def make(directory: str) -> int:
     stamp = os.path.join(directory, "made-from")
     with open(REQUIREMENTS, "rb") as file:
-        wanted = hashlib.sha256(file.read() + sys.version.encode()).hexdigest()
+        wanted = hashlib.sha256(file.read() + PYTHON.encode()).hexdigest()
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -40,7 +41,10 @@ def make(directory: str) -> int:
         except FileNotFoundError:
             pass
         shutil.rmtree(directory, ignore_errors=True)
-        venv.create(directory, with_pip=True)
+        status = subprocess.run([PYTHON, "-m", "venv", directory]).returncode
+        if status != 0:
+            print(f"error: could not create {directory}\nhint: run ./dev install test, then rerun the command.", file=sys.stderr)
+            return status
         pip = [os.path.join(directory, "bin", "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
         status = subprocess.run([*pip, "-r", REQUIREMENTS]).returncode
         if status != 0:

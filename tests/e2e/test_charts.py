@@ -171,13 +171,17 @@ class RenderedTest(unittest.TestCase):
 
     def test_the_manifests_without_helm_are_the_same(self) -> None:
         with open(os.path.join(ROOT, "deploy", "kubernetes", "application.yaml")) as file:
-            written = file.read().partition("---\n")[2]
+            written = file.read()
 
-        def without_names(text: str) -> str:  # which change with the version, too
-            return re.sub(r"(orders-(?:migrate|after))-[0-9a-f]{10}", r"\1", text)
+        def parsed(text: str) -> List[Manifest]:
+            """Helm versions differ in white space, and the hash in a Job's name changes with every release."""
+            text = re.sub(r"(orders-(?:migrate|after))-[0-9a-f]{10}", r"\1", text)
+            return [document for document in yaml.safe_load_all(text) if document]
 
-        made = charts.text("orders", "example").partition("---\n")[2]
-        self.assertEqual(without_names(written), without_names(made), "write what helm template makes behind the file's head")
+        self.maxDiff = None
+        self.assertEqual(
+            parsed(written), parsed(charts.text("orders", "example")), "replace the manifests in that file with the output of helm template"
+        )
 
 
 class Pod:

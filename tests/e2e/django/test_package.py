@@ -80,7 +80,7 @@ class PackageTest(unittest.TestCase):
 
     def test_it_is_typed(self) -> None:
         types: List[str] = ["-m", "mypy", "--cache-dir", os.path.join(self.directory, "cache")]
-        self.run_python(*types, cwd=self.source, path=self.install("mypy>=1.15,<1.19"))
+        self.run_python(*types, cwd=self.source)
 
 
 if __name__ == "__main__":

@@ -4,15 +4,11 @@ Run by ctest (e2e_django_presence) through in_venv.py. $SYZYGYD names the daemon
 """
 
 import glob
-import hashlib
 import os
 import re
-import shutil
 import signal
 import socket
-import subprocess
 import sys
-import tempfile
 import time
 import unittest
 import urllib.request
@@ -21,6 +17,7 @@ from typing import Any, Dict, List
 
 from ..support.daemon import Daemon, get_json
 from ..support.processes import SLOWNESS, Process, ScratchDirectory, free_port, wait_until
+from ..support.tools import app_servers
 from .shop import CLIENT, MANAGE
 
 SETTINGS = """
@@ -55,22 +52,6 @@ PATIENT = """
 from syzygy_client import presence
 presence.END_SECONDS = float(os.environ.get("END_SECONDS", "30"))
 """
-SERVERS = ("gunicorn>=23,<28", "pyuwsgi>=2.0.30,<2.1", "celery>=5.4,<6", "uvicorn>=0.30,<1")
-
-
-def installed() -> str:
-    """A directory with the servers, beside what this Python has: no other test wants them."""
-    directory = os.path.join(sys.prefix, "servers-" + hashlib.sha256(" ".join(SERVERS).encode()).hexdigest()[:8])
-    if not os.path.exists(directory):
-        fresh = tempfile.mkdtemp(dir=sys.prefix)
-        subprocess.run(
-            [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", fresh, *SERVERS], check=True
-        )
-        try:
-            os.rename(fresh, directory)
-        except OSError:  # another run was faster
-            shutil.rmtree(fresh)
-    return directory
 
 
 class PresenceTest(unittest.TestCase):
@@ -79,7 +60,7 @@ class PresenceTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.servers = installed()
+        cls.servers = app_servers()
         cls.daemon = Daemon()
         cls.addClassCleanup(cls.daemon.close)
 
