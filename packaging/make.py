@@ -92,10 +92,8 @@ def owners(loaded: Iterable[str]) -> Set[str]:
 def licences(loaded: Iterable[str], *where: str) -> None:
     """The copyright notices of whatever is in the programs: of the libraries beside them, and of those linked into them."""
     packages = owners(loaded)
-    listed = read("packages.txt").split("[build]")[1].split("[run]")[0].split()
-    packages |= {
-        name for name in listed if re.fullmatch(r"(lib|prometheus).*-dev", name) and not re.search("gtest|gmock|benchmark|clang", name)
-    }
+    listed = read("packages.txt").split("\n[build]\n")[1].split("\n[")[0].split()
+    packages |= {name for name in listed if re.fullmatch(r"(lib|prometheus).*-dev", name)}
     for package in sorted(packages):
         notice = f"/usr/share/doc/{package}/copyright"
         if os.path.exists(notice):

@@ -1,15 +1,23 @@
 include(GoogleTest)
 enable_testing()
 
+add_custom_target(unit_test_programs)  # what ./dev test unit builds
+add_custom_target(test_programs)  # what ./dev test builds
+
 # syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [WHOLE]): one GoogleTest program, its cases run by ctest in parallel.
 # WHOLE: one entry for the whole program, because its cases share a server that takes long to start. What takes long starts first (COST),
 # also where ctest knows no times yet.
+# A program without LABELS that does not link syzygy_test_support, which starts PostgreSQL and Redis, gets the label `unit`.
 function(syzygy_test name)
   cmake_parse_arguments(ARG "WHOLE" "" "LINK;SOURCES;LABELS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE syzygy_options ${ARG_LINK} GTest::gtest GTest::gtest_main GTest::gmock)
   # `if (c) EXPECT_EQ(...)`: the macro guards its own else, which g++ does not see.
   target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-dangling-else>)
+  if(NOT ARG_LABELS AND NOT syzygy_test_support IN_LIST ARG_LINK)
+    set(ARG_LABELS unit)
+    add_dependencies(unit_test_programs ${name})
+  endif()
   if(ARG_WHOLE)
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 1200 COST 100 LABELS "${ARG_LABELS}")
@@ -39,3 +47,19 @@ foreach(folder IN LISTS folders)
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+# Adds every program below DIRECTORY to test_programs, except those that ./dev test never runs. The target `all` still builds those.
+function(collect_test_programs directory)
+  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    if(type STREQUAL "EXECUTABLE" AND NOT target MATCHES "(_bench|planted_test)$")
+      add_dependencies(test_programs ${target})
+    endif()
+  endforeach()
+  get_directory_property(children DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(child IN LISTS children)
+    collect_test_programs(${child})
+  endforeach()
+endfunction()
+collect_test_programs(${CMAKE_SOURCE_DIR})

@@ -1,4 +1,4 @@
 # The arrows between the folders, held against every #include of the tree.
 find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_test(NAME architecture_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/arrows_test.py ${CMAKE_SOURCE_DIR})
-set_tests_properties(architecture_test PROPERTIES TIMEOUT 60)
+set_tests_properties(architecture_test PROPERTIES TIMEOUT 60 LABELS unit)
