@@ -1,4 +1,4 @@
-# Every value, with its default. docs/regions.md tells what it is for.
+# Every value, with its default. See docs/kubernetes.md for the installation.
 image:
   repository: registry.example.com/syzygy
   tag: "" # the chart's appVersion
