@@ -16,6 +16,7 @@ permissions:
   contents: read
 
 env:
+  SYZYGY_TEST_RERUN: "0" # a test that fails once stops the release
   DEBFULLNAME: ${{ vars.MAINTAINER_NAME || github.repository_owner }}
   DEBEMAIL: ${{ vars.MAINTAINER_MAIL || format('{0}@users.noreply.github.com', github.repository_owner) }}
 

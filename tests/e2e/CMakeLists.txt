@@ -41,6 +41,9 @@ e2e_python(e2e_grafana tests.e2e.test_grafana SYZYGYD=$<TARGET_FILE:syzygyd> SYZ
 e2e_python(e2e_oncall tests.e2e.test_oncall SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_teams tests.e2e.test_teams SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_ci tests.e2e.test_ci SYZYGY=$<TARGET_FILE:syzygy>)
+if(SYZYGY_ONCE)
+  e2e_python(e2e_dev tests.e2e.test_dev)
+endif()
 if(NOT SYZYGY_SANITIZE)  # what links against the installed library would have to be instrumented, too
   e2e_python(e2e_install tests.e2e.test_install SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>
     BUILD=${CMAKE_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER} CC=${CMAKE_C_COMPILER})
@@ -53,7 +56,7 @@ add_test(NAME compare WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   COMMAND ${Python3_EXECUTABLE} -B tests/e2e/in_venv.py build/venv -B -m tests.compare.run)
 set_tests_properties(compare PROPERTIES TIMEOUT 1800 LABELS "python;e2e;longest"
   ENVIRONMENT "SYZYGYD=$<TARGET_FILE:syzygyd>;SYZYGY=$<TARGET_FILE:syzygy>")
-# Installs the other migration tools into build/tools, once.
+# Runs the other migration tools (support/tools.py).
 e2e_python(e2e_tools tests.e2e.test_tools SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 # Needs nothing but the standard library, chromium and chromedriver.
 foreach(module dashboard on_call)

@@ -21,6 +21,7 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 GITHUB = os.path.join(ROOT, "deploy", "ci", "github.yml")
 GITLAB = os.path.join(ROOT, "deploy", "ci", "gitlab.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
+PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
 HOOKS = os.path.join(ROOT, ".pre-commit-hooks.yaml")
 
 
@@ -43,8 +44,8 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
-        for schema, path in (("vendor.github-workflows", GITHUB), ("vendor.github-workflows", RELEASE), ("vendor.gitlab-ci", GITLAB)):
-            done = python("check_jsonschema", "--builtin-schema", schema, path)
+        for schema, paths in (("vendor.github-workflows", [GITHUB, RELEASE, PULL_REQUEST]), ("vendor.gitlab-ci", [GITLAB])):
+            done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
         done = python("pre_commit", "validate-manifest", HOOKS)
         self.assertEqual(done.returncode, 0, done.stdout)
@@ -72,6 +73,9 @@ class CiTest(unittest.TestCase):
                 self.assertIn(f"\n  ./dev {command} ", said)
         version = subprocess.run([os.path.join(ROOT, "dev"), "version"], capture_output=True, text=True).stdout
         self.assertRegex(version, r"\A\d+\.\d+\.\d+\n\Z")
+
+    def test_the_release_reruns_no_test(self) -> None:
+        self.assertEqual(load(RELEASE)["env"]["SYZYGY_TEST_RERUN"], "0")
 
     def test_nothing_runs_where_no_migration_changed(self) -> None:
         for changes in (load(GITHUB)[True]["pull_request"], load(GITLAB)["migrations"]["rules"][0]["changes"]):  # YAML reads `on` as true

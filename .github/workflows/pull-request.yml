@@ -1,0 +1,50 @@
+# Runs .ci/run for every pull request. It also runs on main, because a pull request can restore only its own caches and those of its base.
+name: pull request
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # The tests mount a small disk, leave orphaned processes to be reaped, and run many PostgreSQL servers, which use shared memory.
+      options: --privileged --init --shm-size 1g
+    timeout-minutes: 180
+    steps:
+      - name: Install what checkout and cache need
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git zstd
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Restore the compiler cache and the test tools
+        id: cache
+        uses: actions/cache/restore@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/syzygy
+          key: debian-12-${{ github.sha }}
+          restore-keys: debian-12-
+      - name: Run the tests and checks
+        run: |
+          git config --global --add safe.directory "$PWD"
+          .ci/run
+      - name: Save the caches, even after a failure
+        if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
+        uses: actions/cache/save@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/syzygy
+          key: ${{ steps.cache.outputs.cache-primary-key }}

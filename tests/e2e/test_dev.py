@@ -1,0 +1,154 @@
+"""./dev and .ci/run, on a miniature project that compiles nothing and needs no packages.
+
+Run by ctest (e2e_dev) through in_venv.py.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+PRESETS = """{"version": 6, "configurePresets": [
+  {"name": "dev", "generator": "Ninja", "binaryDir": "${sourceDir}/build/${presetName}", "cacheVariables": {"SYZYGY_SANITIZE": ""}},
+  {"name": "asan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "address,undefined"}},
+  {"name": "tsan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "thread"}}]}
+"""
+# Every step appends its name to the file `events`. The test NAME fails once if the file fail-NAME exists.
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(syzygy VERSION 1.2.3 LANGUAGES NONE)
+enable_testing()
+foreach(target test_programs unit_test_programs)
+  add_custom_target(${target} COMMAND echo ${target} >>${CMAKE_SOURCE_DIR}/events)
+endforeach()
+foreach(name parser e2e_charts)
+  add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND sh -c "echo ${name} >>events; ! rm fail-${name}")
+endforeach()
+set_tests_properties(parser PROPERTIES LABELS unit)
+"""
+IN_VENV = """
+import os, sys
+with open("events", "a") as events:
+    print("install", *sys.argv[5:], file=events)
+sys.exit(os.path.exists("fail-install"))
+"""
+
+
+class MiniatureProject(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(tempfile.mkdtemp(prefix="syzygy-dev-")).resolve()
+        self.addCleanup(shutil.rmtree, self.root)
+        shutil.copy(ROOT / "dev", self.root)
+        self.write("packages.txt", "".join(re.findall(r"^\[.*\]\n", (ROOT / "packages.txt").read_text(), re.MULTILINE)))
+        self.write("CMakePresets.json", PRESETS)
+        self.write("CMakeLists.txt", PROJECT)
+        self.write("tests/e2e/in_venv.py", IN_VENV)
+        self.write("events", "")
+
+    def write(self, name: str, text: str) -> None:
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        path.chmod(0o755)
+
+    def events(self) -> list[str]:
+        return (self.root / "events").read_text().splitlines()
+
+    def execute(self, *command: str, status: int = 0, **variables: str) -> str:
+        inherited = {name: value for name, value in os.environ.items() if name != "SYZYGY_TEST_RERUN"}
+        environment = {**inherited, "PATH": f"{self.root}/bin:{os.environ['PATH']}", **variables}
+        done = subprocess.run(
+            command, cwd=self.root, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120
+        )
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+
+class RerunTest(MiniatureProject):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("fail-parser", "")
+
+    def test_a_flaky_test_is_rerun_and_reported(self) -> None:
+        self.assertIn("flaky: failed once, passed when repeated: parser", self.execute("./dev", "test"))
+
+    def test_the_rerun_can_be_disabled(self) -> None:
+        self.execute("./dev", "test", status=1, SYZYGY_TEST_RERUN="0")
+        self.assertEqual(self.events().count("parser"), 1)
+
+    def test_a_sanitizer_failure_is_never_rerun(self) -> None:
+        for runs, leg in enumerate(("asan", "tsan"), start=1):
+            self.write("fail-parser", "")
+            self.execute("./dev", "check", leg, status=1, SYZYGY_TEST_RERUN="1")
+            self.assertEqual(self.events().count("parser"), runs, leg)
+
+
+class SelectionTest(MiniatureProject):
+    def test_unit_tests_install_no_tools(self) -> None:
+        self.execute("./dev", "test", "unit")
+        self.assertEqual(self.events(), ["unit_test_programs", "parser"])
+
+    def test_tools_are_installed_before_any_test_starts(self) -> None:
+        self.execute("./dev", "test")
+        self.assertEqual(set(self.events()[:-2]), {"install helm", "test_programs"})
+        self.assertEqual(set(self.events()[-2:]), {"parser", "e2e_charts"})
+
+    def test_a_filter_skips_the_tools_of_other_tests(self) -> None:
+        self.execute("./dev", "test", "parser")
+        self.assertEqual(self.events(), ["test_programs", "parser"])
+
+    def test_no_test_starts_after_a_failed_installation(self) -> None:
+        self.write("fail-install", "")
+        self.execute("./dev", "test", status=1)
+        self.assertNotIn("parser", self.events())
+
+    def test_the_demo_uses_installed_programs(self) -> None:
+        self.write("demo/run", '#!/bin/sh\necho "$@"')
+        for name in ("syzygy", "syzygyd"):
+            self.write(f"bin/{name}", "")
+        output = self.execute("./dev", "demo", "--keep", "--installed")
+        self.assertEqual(output, f"{self.root}/bin/syzygy {self.root}/bin/syzygyd --keep\n")
+        self.assertFalse((self.root / "build").exists())
+
+
+class UnsupportedSystemTest(MiniatureProject):
+    def test_it_changes_nothing_and_prints_a_container_command(self) -> None:
+        self.write("bin/docker", '#!/bin/sh\nprintf "%s\\n" "$@"')
+        for release in ("ID=ubuntu\nVERSION_ID=24.04", "ID=debian\nVERSION_ID=11", "ID=debian"):
+            self.write("os-release", release)
+            before = set(self.root.rglob("*"))
+            output = self.execute("./dev", "test", "a|b c$", status=1, SYZYGY_OS_RELEASE=str(self.root / "os-release"))
+            self.assertEqual(set(self.root.rglob("*")), before)
+            # PATH holds only the fake docker, so that no real one can run.
+            arguments = self.execute("/bin/sh", "-c", output.splitlines()[-1], PATH=str(self.root / "bin")).splitlines()
+            self.assertIn(f"{self.root}:/src", arguments)
+            self.assertEqual(arguments[-6:], ["-w", "/src", "debian:12", "./dev", "test", "a|b c$"])
+
+    def test_help_and_version_work_anywhere(self) -> None:
+        missing = str(self.root / "missing")
+        self.assertEqual(self.execute("./dev", "version", SYZYGY_OS_RELEASE=missing), "1.2.3\n")
+        self.assertIn("./dev format", self.execute("./dev", "help", SYZYGY_OS_RELEASE=missing))
+
+
+class CiScriptTest(MiniatureProject):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write(".ci/run", (ROOT / ".ci" / "run").read_text())
+        self.write("dev", '#!/bin/sh\n[ "$1" != install ] || exit 0\necho "$*" >>events\necho "output of $*"\n[ "$*" != "$FAIL" ]')
+
+    def test_every_leg_runs(self) -> None:
+        self.execute(".ci/run", FAIL="")
+        legs = {word for event in self.events() for word in event.split()}
+        self.assertLessEqual(set("test format scripts tidy gcc asan tsan fuzz long kill sim".split()), legs)
+
+    def test_a_failure_in_the_background_fails_the_run(self) -> None:
+        self.assertIn("output of check tidy", self.execute(".ci/run", status=1, FAIL="check tidy"))
+
+
+if __name__ == "__main__":
+    unittest.main()
