@@ -30,14 +30,17 @@ std::unexpected<Error> unreachable(const std::string& why) {
 // Types as the parser spells them: "varchar(20)", "int4", "text[]".
 constexpr const char* kColumns = R"sql(
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', pg_catalog.pg_total_relation_size(c.oid), a.attname,
-       coalesce(e.typname, t.typname) || coalesce(substring(pg_catalog.format_type(a.atttypid, a.atttypmod) from '\([0-9,]+\)'), '')
+       CASE WHEN pg_catalog.pg_type_is_visible(t.oid) THEN '' ELSE tn.nspname || '.' END || coalesce(e.typname, t.typname)
+         || coalesce(substring(pg_catalog.format_type(a.atttypid, a.atttypmod) from '\([0-9,]+\)'), '')
          || CASE WHEN e.oid IS NULL THEN '' ELSE '[]' END,
-       a.attnotnull, a.atthasdef OR a.attidentity <> '', coalesce(a.attnum = ANY (p.partattrs::int2[]), false)
+       a.attnotnull, a.atthasdef OR a.attidentity <> '', coalesce(a.attnum = ANY (p.partattrs::int2[]), false),
+       a.attgenerated <> '', a.attidentity <> '', c.relrowsecurity, c.relforcerowsecurity
 FROM pg_catalog.pg_class c
 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN pg_catalog.pg_partitioned_table p ON p.partrelid = c.oid
 LEFT JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+LEFT JOIN pg_catalog.pg_namespace tn ON tn.oid = t.typnamespace
 LEFT JOIN pg_catalog.pg_type e ON e.oid = t.typelem AND t.typcategory = 'A'
 WHERE c.relkind IN ('r', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg_toast%'
   AND n.nspname NOT LIKE 'pg_temp%'
@@ -68,7 +71,21 @@ SELECT o.conrelid, o.conname, o.contype, o.convalidated,
 FROM pg_catalog.pg_constraint o
 LEFT JOIN pg_catalog.pg_class f ON f.oid = o.confrelid
 LEFT JOIN pg_catalog.pg_namespace fn ON fn.oid = f.relnamespace
-WHERE o.conrelid <> 0)sql";
+WHERE o.conrelid <> 0 AND o.contype <> 'n')sql";
+
+// A partition's triggers also count for the partitioned table, since an UPDATE of that table fires them.
+constexpr const char* kUpdateTriggers = R"sql(
+SELECT owner.id, t.tgname,
+       (SELECT string_agg(a.attname, chr(1)) FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.tgrelid AND a.attnum = ANY (t.tgattr))
+FROM pg_catalog.pg_trigger t,
+     LATERAL (SELECT t.tgrelid UNION SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(t.tgrelid)) AS owner (id)
+WHERE NOT t.tgisinternal AND t.tgtype & 16 <> 0)sql";
+
+constexpr const char* kChildren = R"sql(
+SELECT i.inhparent, n.nspname, c.relname
+FROM pg_catalog.pg_inherits i
+JOIN pg_catalog.pg_class c ON c.oid = i.inhrelid AND NOT c.relispartition
+JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace)sql";
 
 constexpr const char* kDomains = R"sql(
 SELECT n.nspname, t.typname,
@@ -135,6 +152,8 @@ Result<Catalogue> read_catalogue(const std::string& database_url) {
   const Rows constraints = query(kConstraints);
   const Rows indexes = query(kIndexes);
   const Rows domains = query(kDomains);
+  const Rows triggers = query(kUpdateTriggers);
+  const Rows children = query(kChildren);
   if (!wrong.empty()) return unreachable(wrong);
 
   std::map<std::string, KnownTable> tables;  // by oid
@@ -144,13 +163,26 @@ Result<Catalogue> read_catalogue(const std::string& database_url) {
     table.partitioned = yes(columns, row, 3);
     // A partitioned table is as large as its partitions, which are not added up here.
     if (!table.partitioned) table.bytes = std::strtoll(text(columns, row, 4).c_str(), nullptr, 10);
+    table.row_security = yes(columns, row, 12);
+    table.forces_row_security = yes(columns, row, 13);
     if (yes(columns, row, 9)) table.placed_by.push_back(text(columns, row, 5));
     if (PQgetisnull(columns.get(), row, 5) == 0) {
       table.add(KnownColumn{.name = text(columns, row, 5),
                             .type = text(columns, row, 6),
                             .not_null = yes(columns, row, 7),
-                            .has_default = yes(columns, row, 8)});
+                            .has_default = yes(columns, row, 8),
+                            .generated = yes(columns, row, 10),
+                            .owns_sequence = yes(columns, row, 11)});
     }
+  }
+  for (int row = 0; row < PQntuples(triggers.get()); ++row) {
+    const auto table = tables.find(text(triggers, row, 0));
+    if (table != tables.end()) table->second.update_triggers[text(triggers, row, 1)] = split(text(triggers, row, 2));
+  }
+  for (int row = 0; row < PQntuples(children.get()); ++row) {
+    const auto table = tables.find(text(children, row, 0));
+    if (table == tables.end()) continue;
+    table->second.children.push_back({ObjectKind::kTable, text(children, row, 1), text(children, row, 2)});
   }
   for (int row = 0; row < PQntuples(constraints.get()); ++row) {
     const auto table = tables.find(text(constraints, row, 0));

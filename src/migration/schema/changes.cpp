@@ -25,7 +25,9 @@ KnownColumn column_of(const Action& action) {
           .not_null = action.not_null,
           .has_default = action.fills_itself,
           .collation = action.collation,
-          .constant_default = action.constant_default};
+          .constant_default = action.constant_default,
+          .generated = action.generated,
+          .owns_sequence = action.serial || action.identity};
 }
 
 std::array<std::vector<std::string>*, 3> named_by(KnownIndex& index) {
@@ -98,7 +100,23 @@ void Schema::note_readers(const Meaning& meaning) {
   }
 }
 
+void Schema::note_trigger(const Action& action) {
+  if (action.fires_on_update) {
+    touch(action.on).update_triggers.insert_or_assign(action.object.name, *action.fires_on_update);
+    return;
+  }
+  const auto table = tables_.find(key_of(action.on));
+  const bool ends =
+      action.kind == ActionKind::kDrop || action.kind == ActionKind::kReplace || action.kind == ActionKind::kRename;
+  if (table == tables_.end() || !ends) return;
+  auto trigger = table->second.update_triggers.extract(action.object.name);
+  if (!trigger || action.kind != ActionKind::kRename) return;
+  trigger.key() = action.new_name;
+  table->second.update_triggers.insert(std::move(trigger));
+}
+
 void Schema::apply(const Action& action) {
+  if (action.object.kind == ObjectKind::kTrigger) note_trigger(action);
   switch (action.kind) {
     case ActionKind::kCreate:
     case ActionKind::kReplace:
@@ -115,6 +133,7 @@ void Schema::apply(const Action& action) {
       // However new a table is: the rows of one that is put below it are not.
       const bool inherits = action.note == "INHERIT";
       if (inherits) touch(action.object).whole = false;
+      if (inherits) touch(action.other).children.push_back(action.object);
       if (!inherits && action.object.kind == ObjectKind::kTable)
         attach(action.other, action.object, action.default_partition);
       const auto parent = objects_.find(key_of(inherits ? action.other : action.object));
@@ -124,7 +143,12 @@ void Schema::apply(const Action& action) {
       return;
     }
     case ActionKind::kDetachPartition:
-      if (action.note != "NO INHERIT") detach(touch(action.other));
+      if (action.note == "NO INHERIT") {
+        std::erase_if(touch(action.other).children,
+                      [&](const ObjectName& child) { return same_object(child, action.object); });
+      } else {
+        detach(touch(action.other));
+      }
       return;
     case ActionKind::kRename:
       return action.part.empty() ? rename(action) : rename_part(action);
@@ -289,6 +313,7 @@ void Schema::create_table(const Action& action) {
   }
   tables_.insert_or_assign(key_of(action.object), std::move(table));
   if (action.note == "PARTITION OF") attach(action.object, action.other, action.default_partition);
+  if (action.note == "INHERITS") touch(action.other).children.push_back(action.object);
   for (const Action& part : action.parts) alter(part);
 }
 
@@ -407,6 +432,7 @@ void Schema::rename_part(const Action& action) {
     table.columns.insert(std::move(column));
   }
   std::ranges::replace(table.placed_by, action.part, action.new_name);
+  for (auto& [name, columns] : table.update_triggers) std::ranges::replace(columns, action.part, action.new_name);
   std::vector<KnownIndex> indexes = take_indexes(table, action.part);
   if (auto count = table.indexed.extract(action.part)) table.indexed[action.new_name] = std::move(count.mapped());
   for (KnownIndex& index : indexes) {
@@ -520,11 +546,14 @@ void Schema::alter_table(const Action& action) {
       return;
     case ActionKind::kSetNotNull:
       if (KnownColumn* known = column()) known->not_null = true;
+      touch(object).omittable.erase(action.part);
       return;
     case ActionKind::kDropNotNull:
       if (KnownColumn* known = column()) {
         if (known->not_null) known->nullable_since = migration_;
         known->not_null = false;
+      } else {
+        touch(object).omittable.insert(action.part);
       }
       return;
     case ActionKind::kSetDefault:
@@ -534,6 +563,12 @@ void Schema::alter_table(const Action& action) {
         if (sets && !known->has_default) known->default_since = migration_;
         known->has_default = sets;
         known->constant_default = false;
+        known->owns_sequence = action.identity || (known->owns_sequence && sets);
+        known->generated = known->generated && sets;
+      } else if (action.kind == ActionKind::kSetDefault) {
+        touch(object).omittable.insert(action.part);
+      } else {
+        touch(object).omittable.erase(action.part);
       }
       return;
     case ActionKind::kAddConstraint: {

@@ -26,6 +26,8 @@ struct KnownColumn {
   std::size_t default_since = 0;              // the migration that gave it a default, where it had none
   bool perhaps = false;                       // added IF NOT EXISTS to a table of which not all is known
   bool constant_default = false;              // it was added with one, and has that still
+  bool generated = false;                     // GENERATED ALWAYS AS (...)
+  bool owns_sequence = false;                 // serial or identity
 };
 
 struct KnownConstraint {
@@ -68,6 +70,12 @@ struct KnownTable {
   bool row_security = false;
   bool forces_row_security = false;
   std::size_t seeded_in = 0;  // the first migration that spelled out rows of it
+
+  std::vector<ObjectName> children = {};  // tables that INHERIT from it; some may have been dropped since
+  // Triggers that fire on UPDATE, by name: the columns of UPDATE OF, or none if every UPDATE fires it.
+  std::map<std::string, std::vector<std::string>, std::less<>> update_triggers = {};
+  // Columns missing from `columns` that an INSERT may omit, because a migration dropped NOT NULL or set a default.
+  std::set<std::string, std::less<>> omittable = {};
 
   [[nodiscard]] const KnownColumn* column(std::string_view name) const;
   void add(KnownColumn column);

@@ -95,6 +95,14 @@ bool Schema::is_keyed(const ObjectName& relation) const {
   return known != nullptr && known->keyed;
 }
 
+std::optional<bool> Schema::is_omittable(const ObjectName& name, std::string_view column) const {
+  const KnownTable* found = find_table(name);
+  if (found == nullptr) return std::nullopt;
+  if (const KnownColumn* known = found->column(column)) return !known->not_null || known->has_default;
+  if (found->omittable.contains(column)) return true;
+  return std::nullopt;
+}
+
 bool Schema::is_stable(const ObjectName& routine) const {
   return body_of(routine) != nullptr && find(key_of(routine))->stable;
 }

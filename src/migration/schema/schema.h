@@ -56,6 +56,8 @@ class Schema {
 
   // Nullptr where it is not known how it was created; column() and constraint() know what was done to it since.
   [[nodiscard]] const KnownTable* table(const ObjectName& name) const;
+  // Like table(), but also returns a table that is only partly known.
+  [[nodiscard]] const KnownTable* find_table(const ObjectName& name) const;
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;
@@ -80,6 +82,8 @@ class Schema {
   [[nodiscard]] bool is_constrained_domain(std::string_view type) const;
   // A valid CHECK (column IS NOT NULL).
   [[nodiscard]] bool is_proved_not_null(const ObjectName& table, std::string_view column) const;
+  // Whether an INSERT may omit the column; nullopt if that is not known.
+  [[nodiscard]] std::optional<bool> is_omittable(const ObjectName& table, std::string_view column) const;
   // The catalogue says that the table is too small for a scan or a rewrite of it to matter.
   [[nodiscard]] bool is_small(const ObjectName& table) const;
   // What the body of a routine does, or the default of a domain; nullptr: no migration said it.
@@ -150,7 +154,6 @@ class Schema {
   static std::string detail_of(const Action& action);
   [[nodiscard]] const Known* find(const std::string& key) const;
   [[nodiscard]] Use use_of(const std::string& key) const;
-  [[nodiscard]] const KnownTable* find_table(const ObjectName& name) const;
   KnownTable& touch(const ObjectName& name);  // known from now on, if only in part
   void create(const Action& action);
   void create_table(const Action& action);
@@ -167,6 +170,7 @@ class Schema {
   void alter_table(const Action& action);
   void alter_domain(const Action& action);
   void note_rights(const Action& action);
+  void note_trigger(const Action& action);
   void attach(const ObjectName& partition, const ObjectName& parent, bool as_default);
   bool detach(KnownTable& partition);  // true: it was the default one
   void retype(const ObjectName& was, const ObjectName& is);

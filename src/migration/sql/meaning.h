@@ -138,6 +138,8 @@ struct Action {
   ObjectName other;           // what a foreign key references; the partition; LIKE's, parent's table
   std::string using_index;    // ADD CONSTRAINT ... USING INDEX this
   std::vector<Action> parts;  // of a new table or column, its pieces; columns only named; what a body does
+  // Of a trigger that fires on UPDATE: the columns of UPDATE OF, or none if every UPDATE fires it.
+  std::optional<std::vector<std::string>> fires_on_update;
   std::size_t position = 0;  // which it is of the commands or objects that the statement lists, from 0; see offset_of()
   std::string note;  // kUnknown, kOpaque: why; else what exactly, where `kind` alone does not say ("SET TABLESPACE");
                      // kSession: the setting ("lock_timeout", its value in new_name), or the mode of LOCK

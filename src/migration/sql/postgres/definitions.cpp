@@ -54,6 +54,8 @@ void read_trigger(const JsonValue& node, Meaning& meaning) {
                       {ObjectKind::kTrigger, table.schema, text(node, "trigname")});
   action.on = table;
   if (flag(node, "isconstraint")) action.constraint = ConstraintKind::kTrigger;
+  constexpr std::int64_t kUpdateEvent = 1 << 4;  // TRIGGER_TYPE_UPDATE
+  if ((number(node, "events") & kUpdateEvent) != 0) action.fires_on_update = strings(list(node, "columns"));
   meaning.actions.push_back(std::move(action));
 }
 
