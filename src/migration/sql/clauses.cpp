@@ -79,7 +79,8 @@ bool Clauses::read_next() {
 void Clauses::look(const Lexeme& token) {
   const std::size_t depth_of_clauses = kind_ == Kind::kCreate ? 1 : 0;
   if (token.kind == LexemeKind::kOpen && ++depth_ == depth_of_clauses && begins_.empty()) begins_next_ = true;
-  if (token.kind == LexemeKind::kClose && depth_ > 0) --depth_;
+  if (token.text == "[") ++depth_;  // ARRAY[1, 2]
+  if ((token.kind == LexemeKind::kClose || token.text == "]") && depth_ > 0) --depth_;
   if (token.text == "," && depth_ == depth_of_clauses) begins_next_ = true;
 }
 
