@@ -73,6 +73,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->one_of("--stage", s.unclear_stage, "Where statements go whose stage cannot be told: pre_deploy or post_deploy",
                 {"pre_deploy", "post_deploy"});
   flags->yes("--bridge-renames", s.bridge_renames, "Let both names work until the post-deploy half drops the old one");
+  flags->yes("--allow-triggers", s.allow_triggers, "Accept that a backfill fires the table's UPDATE triggers");
   flags->yes("--drop-defaults", s.drop_defaults, "The code holds the defaults of new columns: drop them afterwards");
   flags->text("--finish", s.finish, "Finish an interrupted split of this directory");
   sub->footer(R"(Examples:

@@ -115,6 +115,7 @@ struct Settings {
   bool diff = false;
   bool organize = false;
   bool bridge_renames = false;
+  bool allow_triggers = false;
   bool drop_defaults = false;
   std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
   std::string unclear_stage;                   // "pre_deploy", "post_deploy"

@@ -68,6 +68,7 @@ Result<SplitOptions> options_of(const Settings& settings) {
   options.dialect = dialect_of(settings);
   options.organize = settings.organize;
   options.bridge_renames = settings.bridge_renames;
+  options.allow_triggers = settings.allow_triggers;
   options.drop_defaults = settings.drop_defaults;
   options.stages = settings.stages;
   if (!settings.unclear_stage.empty()) {

@@ -251,6 +251,7 @@ ROWS = {
         },
         ["--bridge-renames"],
         pre=2,
+        post=2,
         back="ALTER TABLE users RENAME COLUMN full_name TO name;\n",
         seen={
             "SELECT count(*) FROM users WHERE name IS DISTINCT FROM full_name": "0",
@@ -278,6 +279,7 @@ ROWS = {
             "SELECT col_description('users'::regclass, attnum) FROM pg_attribute WHERE attrelid = 'users'::regclass AND attname = 'age'": "in years",
         },
         pre=2,
+        post=2,
         back="ALTER TABLE users ALTER COLUMN age TYPE int;\n",
     ),
     "change_type_of_a_column_with_a_default": Row(
@@ -290,6 +292,7 @@ ROWS = {
             "SELECT count(*) FROM users WHERE name = 'new' AND customer = 7": "2",
         },
         pre=2,
+        post=2,
     ),
     "change_type_with_using": Row(
         "ALTER TABLE users ALTER COLUMN email TYPE int USING length(users.email) + length(name);\n",
@@ -301,7 +304,7 @@ ROWS = {
             NOT_NULL.format("email"): "True",
         },
         pre=2,
-        post=3,
+        post=2,
     ),
     "longer_varchar_with_a_check": Row(
         "ALTER TABLE users ALTER COLUMN nick TYPE varchar(20);\n",
@@ -365,7 +368,7 @@ ROWS = {
         ("INSERT INTO users (name, email) VALUES ('new', 'n')", "SELECT token FROM users"),
         {"SELECT count(*) - count(DISTINCT token) FROM users": "0", NOT_NULL.format("token"): "True", INVALID: "0"},
         pre=4,
-        post=3,
+        post=2,
         back="ALTER TABLE users DROP COLUMN token;\n",
         seen_again={NOT_NULL.format("token"): "False"},
     ),
@@ -496,7 +499,7 @@ class SplitTest(SplitCase):
     def test_a_change_of_type_stops_where_something_would_be_lost_that_the_files_do_not_know(self) -> None:
         noop = "CREATE FUNCTION noop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'"
         for by_hand, named in ((["CREATE INDEX by_age ON users (age)"], "index by_age"), (["CREATE STATISTICS about_age ON age, name FROM users"], "statistics object about_age"),
-                               ([noop, "CREATE TRIGGER on_age AFTER UPDATE OF age ON users EXECUTE FUNCTION noop()"], "trigger on_age on table users"),
+                               ([noop, "CREATE TRIGGER on_age AFTER UPDATE OF age ON users EXECUTE FUNCTION noop()"], "trigger on_age"),
                                (["ALTER TABLE users ADD COLUMN twice int GENERATED ALWAYS AS (age * 2) STORED"], "column twice of table users")):  # fmt: skip
             with self.subTest(named):
                 site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE)
@@ -506,7 +509,9 @@ class SplitTest(SplitCase):
                 self.assertEqual(self.split(site).code, 0)
                 done = site.alone("--pre-deploy")
                 self.assertEqual(done.code, 80, done.err)
-                self.assertIn(f"{named} depends on column age of users, and would be lost with it", done.err)
+                self.assertIn(named, done.err)
+                self.assertIn("column age of users", done.err)
+                self.assertEqual(self.value(site, "SELECT count(*) FROM pg_attribute WHERE attname = 'age_syzygy_new'"), "0")
                 self.run_all(site, "old code", OLD)
 
     def test_a_change_of_type_where_nothing_is_known_of_the_column(self) -> None:
@@ -667,7 +672,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
 
     def test_what_a_file_holds_never_reaches_a_terminal_as_an_escape(self) -> None:
         name = '"a\x1b[31mb"'
-        change = f'ALTER TABLE users ADD COLUMN {name} text NOT NULL;\nALTER TABLE users DROP COLUMN {name[:-1]}c";\nCREATE INDEX {name} ON users (name);\n'
+        change = f'ALTER TABLE users ADD COLUMN {name} text NOT NULL;\nALTER TABLE elsewhere DROP COLUMN {name[:-1]}c";\nCREATE INDEX {name} ON users (name);\n'
         site = self.site(m0001_base=BASE, m0002_change=change)
         for arguments in (("split", self.file(site)), ("split", self.file(site), "--check", "--default", "''"), ("plan", site.dir), ("lint", site.dir),
                           ("plan", site.dir, "--pre-deploy"), ("lint", site.dir, "--output", "github")):  # fmt: skip
@@ -852,26 +857,26 @@ class FormatsTest(SplitCase):
 
     def test_golang_migrate(self) -> None:
         site = self.directory("golang-migrate", {"1_base.up.sql": "-- syzygy:stage pre_deploy\n" + BASE, "1_base.down.sql": "DROP TABLE users, customers;",
-                              "2_token.up.sql": self.CHANGE, "2_token.down.sql": self.BACK}, "2_token.up.sql", 8)  # fmt: skip
+                              "2_token.up.sql": self.CHANGE, "2_token.down.sql": self.BACK}, "2_token.up.sql", 7)  # fmt: skip
         self.assertIn("6_token_post_deploy.down.sql", halves(site))
         self.applies(site, "--revert-to", "1")
 
     def test_goose(self) -> None:
         site = self.directory("goose", {"00001_base.sql": "-- +goose Up\n-- syzygy:stage pre_deploy\n" + BASE,
-                              "00002_token.sql": f"-- +goose Up\n{self.CHANGE}\n-- +goose Down\n{self.BACK}"}, "00002_token.sql", 8)  # fmt: skip
+                              "00002_token.sql": f"-- +goose Up\n{self.CHANGE}\n-- +goose Down\n{self.BACK}"}, "00002_token.sql", 7)  # fmt: skip
         self.assertIn("-- +goose NO TRANSACTION\n-- +goose Up\n", self.text(site, "00003_token_pre_deploy_2.sql"))
         self.assertIn("-- +goose StatementBegin\nDO ", self.text(site, "00003_token_pre_deploy_2.sql"))
         self.applies(site, "--revert-to", "1")
 
     def test_dbmate(self) -> None:
         site = self.directory("dbmate", {"20240101000000_base.sql": "-- migrate:up\n-- syzygy:stage pre_deploy\n" + BASE + "-- migrate:down\n",
-                              "20240101000100_token.sql": f"-- migrate:up\n{self.CHANGE}\n-- migrate:down\n{self.BACK}"}, "20240101000100_token.sql", 8)  # fmt: skip
+                              "20240101000100_token.sql": f"-- migrate:up\n{self.CHANGE}\n-- migrate:down\n{self.BACK}"}, "20240101000100_token.sql", 7)  # fmt: skip
         self.assertIn("-- migrate:up transaction:false\n", self.text(site, "20240101000101_token_pre_deploy_2.sql"))
         self.applies(site, "--revert-to", "20240101000000")
 
     def test_flyway(self) -> None:
         site = self.directory("flyway", {"V1__base.sql": "-- syzygy:stage pre_deploy\n" + BASE, "V2__token.sql": self.CHANGE, "U2__token.sql": self.BACK,
-                              "V3__other.sql": "CREATE TABLE other (id int);"}, "V2__token.sql", 9)  # fmt: skip
+                              "V3__other.sql": "CREATE TABLE other (id int);"}, "V2__token.sql", 8)  # fmt: skip
         self.assertIn("V2.1__token_pre_deploy_2.sql", halves(site))
         with open(os.path.join(site.dir, "V2.1__token_pre_deploy_2.sql.conf")) as file:
             self.assertEqual(file.read(), "executeInTransaction=false\n")
@@ -880,14 +885,14 @@ class FormatsTest(SplitCase):
         for name, up in (("prisma", "migration.sql"), ("diesel", "up.sql")):
             with self.subTest(name):
                 site = self.directory(name, {f"20240101000000_base/{up}": "-- syzygy:stage pre_deploy\n" + BASE, f"20240101000100_token/{up}": self.CHANGE,
-                                      "20240101000100_token/down.sql": self.BACK}, f"20240101000100_token/{up}", 8)  # fmt: skip
+                                      "20240101000100_token/down.sql": self.BACK}, f"20240101000100_token/{up}", 7)  # fmt: skip
                 self.assertIn("-- syzygy:no-transaction\n", self.text(site, f"20240101000101_token_pre_deploy_2/{up}"))
                 self.assertFalse(os.path.exists(os.path.join(site.dir, ".syzygy-split")))
                 self.applies(site, "--revert-to", "20240101000000")
 
     def test_node_pg_migrate(self) -> None:
         site = self.directory("node-pg-migrate", {"1706693400000_base.sql": "-- Up Migration\n-- syzygy:stage pre_deploy\n" + BASE,
-                              "1706693500000_token.sql": f"-- Up Migration\n{self.CHANGE}\n-- Down Migration\n{self.BACK}"}, "1706693500000_token.sql", 8)  # fmt: skip
+                              "1706693500000_token.sql": f"-- Up Migration\n{self.CHANGE}\n-- Down Migration\n{self.BACK}"}, "1706693500000_token.sql", 7)  # fmt: skip
         self.assertEqual(self.text(site, "1706693500000_token.sql").count("-- Up Migration\n"), 1)
         self.applies(site, "--revert-to", "1706693400000")
 
@@ -900,7 +905,7 @@ class FormatsTest(SplitCase):
             of_all.update((name + hashed).encode())
             lines.append(f"{name} h1:{hashed}\n")
         files["atlas.sum"] = f"h1:{base64.b64encode(of_all.digest()).decode()}\n" + "".join(lines)
-        site = self.directory("atlas", files, "20240101000100_token.sql", 8)
+        site = self.directory("atlas", files, "20240101000100_token.sql", 7)
         self.assertTrue(self.text(site, "20240101000101_token_pre_deploy_2.sql").startswith("-- atlas:txmode none\n\n"))
 
     def test_a_way_back_in_a_file_of_its_own(self) -> None:

@@ -5,6 +5,7 @@
 // it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -26,10 +27,14 @@ struct Backfill {
   friend bool operator==(const Backfill&, const Backfill&) = default;
 };
 
-// A DO block: page by page, each batch in a transaction of its own; can be run again from the start.
-std::string backfill_sql(const Backfill& backfill);
+// The PL/pgSQL variables of the block. PostgreSQL rejects a name that is both a variable and a column.
+inline constexpr std::array<std::string_view, 4> kBackfillVariables = {"batch", "found", "page", "pages"};
 
-// nullopt: it is anything else, also where somebody changed more than the size of a batch.
+// A DO block: page by page, each batch in a transaction of its own; can be run again from the start. `columns_clash`:
+// the table has a column named like one of kBackfillVariables.
+std::string backfill_sql(const Backfill& backfill, bool columns_clash = false);
+
+// Compares SQL tokens, so comments and formatting do not matter. Nullopt if the statement is anything else.
 std::optional<Backfill> read_backfill(std::string_view statement);
 
 }  // namespace syzygy

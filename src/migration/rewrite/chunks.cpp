@@ -40,13 +40,15 @@ std::size_t line_rest(std::string_view text, std::size_t from, std::size_t limit
 }
 
 // The length of the comments at the top that a blank line sets apart from what follows.
-std::size_t header_size(std::string_view before) {
+std::size_t header_size(Dialect dialect, std::string_view before) {
   std::size_t size = 0;
-  bool comment = false;
-  for (const Line& line : lines_of(before)) {
-    const std::string_view text = trimmed(line.text);
-    if (text.empty() && comment) size = std::min(line.after(), before.size());
-    comment = comment || !text.empty();
+  Lexer lexer(dialect, before);
+  for (auto comment = lexer.next(); comment;) {
+    const auto next = lexer.next();
+    const std::string_view gap =
+        before.substr(comment->end(), next ? next->offset - comment->end() : std::string::npos);
+    if (std::ranges::count(gap, '\n') > 1) size = comment->end() + gap.rfind('\n') + 1;
+    comment = next;
   }
   return size;
 }
@@ -76,7 +78,7 @@ Chunks cut_chunks(Dialect dialect, std::string_view text, const std::vector<Stat
     chunk.after = text.substr(end, line_end - end);
     start = line_end;
     if (i == 0) {
-      const std::size_t header = header_size(chunk.before);
+      const std::size_t header = header_size(dialect, chunk.before);
       chunks.header = chunk.before.substr(0, header);
       chunk.before.erase(0, header);
     }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/name.h"
-#include "migration/rewrite/backfill.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/words.h"
@@ -14,31 +13,37 @@ namespace syzygy {
 
 // SET NOT NULL without a scan under its lock: a constraint that is proved first.
 void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
-  const std::string table = table_of(action);
-  const std::string name = sql_name(made_name({action.object.name, action.part, "not_null"}));
-  pieces.push_back(piece(stage, step,
-                         "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK (" + sql_name(action.part) +
-                             " IS NOT NULL) NOT VALID",
-                         "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + name));
-  pieces.push_back(piece(stage, step + 1, "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + name));
-  pieces.push_back(principal(piece(stage, step + 2, alter_column(action) + " SET NOT NULL")));
-  pieces.push_back(piece(stage, step + 2, "ALTER TABLE " + table + " DROP CONSTRAINT " + name));
+  const std::string column = sql_name(action.part);
+  const Validation proof{.table = (table_clause_.only ? "ONLY " : "") + table_of(action),
+                         .name = sql_name(constraint_name(action, action.part, "not_null")),
+                         .check = "(" + column + " IS NOT NULL)" + (table_clause_.only ? " NO INHERIT" : ""),
+                         .hint = "Column " + column + " of " + table_of(action) +
+                                 " is still nullable, and the application can still write. Fill the rows where it is "
+                                 "NULL, then rerun the migration."};
+  pieces.push_back(outside(piece(stage, step, validation_sql(proof), proof.drop())));
+  const std::string drop_proof = "ALTER TABLE " + proof.table + " DROP CONSTRAINT " + proof.name;
+  Piece set = piece(stage, step + 1, alter_column(action) + " SET NOT NULL;\n" + drop_proof,
+                    proof.add() + ";\n" + proof.validate());
+  // For a new column, the author's down migration belongs to ADD COLUMN.
+  set.principal = action.kind == ActionKind::kSetNotNull;
+  set.down += ";\n" + alter_column(action) + " DROP NOT NULL";
+  Action not_null;
+  not_null.kind = ActionKind::kSetNotNull;
+  not_null.object = action.object;
+  not_null.part = action.part;
+  set.acts_as = meaning_of(not_null);
+  pieces.push_back(std::move(set));
 }
 
 // Those of an added column: CHECKs and foreign keys hold from `stage` on, a uniqueness is built at pre-deploy's `step`.
 bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string alter = "ALTER TABLE " + table_of(action);
   std::vector<std::string> names;  // as the server would choose them
-  const auto is_taken = [&](const std::string& name) {
-    return schema_.constraint(action.object, name) != nullptr || std::ranges::count(names, name) > 0;
-  };
-  for (const Action& part : action.parts) {
-    std::string name = part.part.empty() ? servers_name(part) : part.part;
-    for (int i = 1; part.part.empty() && is_taken(name); ++i) name = servers_name(part) + std::to_string(i);
-    names.push_back(std::move(name));
-  }
+  for (const Action& part : action.parts) names.push_back(name_for(part, names));
   for (const Apart& apart : column_constraints_apart(statement_, action.position, names)) {
     const std::string drop = alter + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
+    // Before the deployment the column is NULL in every row, so validation cannot fail.
+    if (stage == Stage::kPostDeploy && append_check(pieces, stage, action, apart)) continue;
     if (!apart.unique) {
       pieces.push_back(piece(stage, 0, apart.sql, drop));
       pieces.push_back(post(1, alter + " VALIDATE CONSTRAINT " + sql_name(apart.name)));
@@ -50,6 +55,13 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
         outside(pre(step, unique->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart.name))));
     pieces.back().down_outside = true;
     pieces.push_back(pre(step + 1, unique->constraint, drop));
+    Action key;  // USING INDEX does not show which columns the constraint needs
+    key.kind = ActionKind::kAddConstraint;
+    key.constraint = ConstraintKind::kUnique;
+    key.object = action.object;
+    key.part = apart.name;
+    key.columns = {action.part};
+    pieces.back().acts_as = meaning_of(key);
   }
   return true;
 }
@@ -77,6 +89,7 @@ Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
 
 Rewriter::Treated Rewriter::add_column(const Action& action) {
   if (action.generated || action.identity || action.serial) return std::nullopt;
+  if (action.if_exists && schema_.column(action.object, action.part) != nullptr) return std::nullopt;
   const bool single = action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey;
   const bool bridging = action.not_null && !action.fills_itself;
   // Under DEFAULT NULL, too, the server checks a foreign key for every row.
@@ -139,6 +152,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   ColumnChange change;
   if (bridging) change.set_default = expression;
   change.drop_constraints = constrained;
+  change.drop_if_not_exists = true;  // the later pieces must not change a column that already exists
   const auto added = change_added_column(statement_, action.position, change);
   if (!added) return not_taken_apart();
   Pieces pieces;
@@ -160,25 +174,25 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
                       "split that; later, in a migration of its own, ADD PRIMARY KEY USING INDEX");
   }
   ColumnChange change;
-  change.drop_not_null = change.drop_default = change.drop_constraints = true;
+  change.drop_not_null = change.drop_default = change.drop_constraints = change.drop_if_not_exists = true;
   const auto added = change_added_column(statement_, action.position, change);
   if (!added) return not_taken_apart();
   const std::string table = table_of(action);
   const std::string column = sql_name(action.part);
-  Pieces pieces;
-  pieces.push_back(principal(pre(0, *added)));
-  pieces.push_back(pre(0, alter_column(action) + " SET DEFAULT " + expression));
-  pieces.push_back(
-      outside(pre(1, backfill_sql({table, column + " = " + expression, column + " IS NULL", Filled::kByNobody}))));
+  auto guard = guard_for({.table = action.object, .table_sql = table, .column = action.part},
+                         "adds " + described(action) + " with a default that needs a backfill",
+                         "Add the column without a default, SET DEFAULT, and fill the existing rows yourself");
+  if (!guard) return std::unexpected(guard.error());
+  Pieces pieces{principal(pre(0, guarded_block(*guard, *added))),
+                pre(0, alter_column(action) + " SET DEFAULT " + expression),
+                backfill_piece(action, {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};
+  Action plain = action;  // its constraints are added by later pieces
+  plain.parts.clear();
+  pieces.front().acts_as = pieces.back().acts_as = meaning_of(plain);
+  notes_.push_back(place_ + ": the default of " + described(action) +
+                   " is evaluated row by row in a backfill, so its values differ from those of the original statement");
   if (!append_constraints(pieces, Stage::kPostDeploy, 2, action)) return not_taken_apart();
-  if (action.not_null) {
-    const std::size_t begin = pieces.size();
-    append_not_null(pieces, Stage::kPostDeploy, 0, action);
-    for (std::size_t i = begin; i < pieces.size(); ++i) {
-      if (pieces[i].principal) pieces[i].down = alter_column(action) + " DROP NOT NULL";
-      pieces[i].principal = false;
-    }
-  }
+  if (action.not_null) append_not_null(pieces, Stage::kPostDeploy, 0, action);
   if (bridging || (options_.drop_defaults && action.not_null)) {
     pieces.push_back(
         post(0, alter_column(action) + " DROP DEFAULT", alter_column(action) + " SET DEFAULT " + expression));
@@ -186,10 +200,17 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
   return pieces;
 }
 
+// What lets new code omit the column. It must tolerate a missing column or table if the DROP does.
+Piece Rewriter::drop_prelude(const Action& action, std::string statement) const {
+  if (!action.if_exists && !table_clause_.if_exists) return pre(0, std::move(statement));
+  return pre(0, "DO $syzygy$\nBEGIN\n  " + statement +
+                    ";\nEXCEPTION WHEN undefined_column OR undefined_table THEN\n  NULL;\nEND\n$syzygy$");
+}
+
 Rewriter::Treated Rewriter::drop_column(const Action& action) {
   const KnownTable* table = schema_.table(action.object);
-  const KnownColumn* column = table == nullptr ? nullptr : table->column(action.part);
-  if (column != nullptr && (!column->not_null || column->has_default)) return std::nullopt;
+  const KnownColumn* column = schema_.column(action.object, action.part);
+  if (schema_.is_omittable(action.object, action.part).value_or(false)) return std::nullopt;
   if (table != nullptr) {
     const bool key =
         std::ranges::any_of(table->constraints | std::views::values, [&](const KnownConstraint& constraint) {
@@ -213,9 +234,10 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
                                          " is no SQL expression; quote a text: --default \"" + action.part +
                                          "='text'\"");
     }
-    pieces.push_back(pre(0, alter_column(action) + " SET DEFAULT " + *given, alter_column(action) + " DROP DEFAULT"));
+    pieces.push_back(drop_prelude(action, alter_column(action) + " SET DEFAULT " + *given));
+    if (column != nullptr) pieces.back().down = alter_column(action) + " DROP DEFAULT";
   } else {
-    pieces.push_back(pre(0, alter_column(action) + " DROP NOT NULL"));
+    pieces.push_back(drop_prelude(action, alter_column(action) + " DROP NOT NULL"));
   }
   if (column == nullptr) {
     notes_.push_back(place_ + ": nothing is known of " + described(action) +
@@ -235,11 +257,14 @@ Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const JudgedAc
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::drop_default(const Action& action) {
+Rewriter::Treated Rewriter::drop_default(const Action& action, const JudgedAction& judged) {
   const Added* added = added_column(action.object, action.part);
-  const bool bridged = added != nullptr && added->action.not_null && !added->action.fills_itself;
-  if (!bridged) return std::nullopt;
-  auto drop = as_written(Stage::kPostDeploy, action);  // old code needs the default that the column was given
+  if (added == nullptr) return std::nullopt;
+  // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
+  const bool bridged = added->action.not_null && !added->action.fills_itself;
+  const bool fills_nullable = has_post_stage_ && added->action.fills_itself && is_pre(judged);
+  if (!bridged && !fills_nullable) return std::nullopt;
+  auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
   return Pieces{std::move(*drop)};
 }
@@ -253,6 +278,9 @@ Rewriter::Treated Rewriter::set_not_null(const Action& action, const JudgedActio
                                        "DROP NOT NULL and SET NOT NULL; a change of its type or default needs neither");
   }
   if (schema_.is_proved_not_null(action.object, action.part)) return std::nullopt;
+  if (swapped_not_null_.contains(apart_key(action.object, action.part))) return std::nullopt;
+  if (table_clause_.only && is_partitioned(action.object)) return std::nullopt;  // it reads no partition
+  if (!begins_with("ALTER")) return not_taken_apart();
   Pieces pieces;
   append_not_null(pieces, Stage::kPostDeploy, 0, action);
   return pieces;

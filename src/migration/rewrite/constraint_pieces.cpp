@@ -1,12 +1,56 @@
 // Constraints and indexes, without a scan under a lock that keeps writes out.
+#include <algorithm>
 #include <utility>
 
-#include <algorithm>
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/words.h"
+#include "migration/sql/generated/pattern.h"
 
 namespace syzygy {
+
+// Its own name, or the one that the server would choose.
+std::string Rewriter::name_for(const Action& constraint, std::span<const std::string> also_taken) const {
+  if (!constraint.part.empty()) return constraint.part;
+  const auto is_taken = [&](const std::string& name) {
+    return schema_.constraint(constraint.object, name) != nullptr || std::ranges::count(also_taken, name) > 0 ||
+           (constraint.constraint == ConstraintKind::kUnique &&
+            schema_.exists({ObjectKind::kIndex, constraint.object.schema, name}));
+  };
+  Action named = constraint;  // the columns of INCLUDE are part of the name
+  for (const Action& part : constraint.parts) {
+    named.columns.insert(named.columns.end(), part.columns.begin(), part.columns.end());
+  }
+  std::string name = servers_name(named);
+  for (int i = 1; is_taken(name); ++i) name = servers_name(named) + std::to_string(i);
+  return name;
+}
+
+// A CHECK that existing rows may violate. It is validated under a temporary name, so that a failure can drop it without
+// touching a constraint that it replaces. False if `check` adds another kind of constraint.
+bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const {
+  const auto parts = match_sql(check.sql, "ALTER TABLE {table} ADD CONSTRAINT {name} CHECK {check} NOT VALID");
+  if (!parts) return false;
+  const std::string name = sql_name(check.name);
+  const Validation validation{.table = parts->at("table"),
+                              .name = sql_name(constraint_name(action, check.name, "pending")),
+                              .check = parts->at("check"),
+                              .hint = "Constraint " + name + " was not added to " + table_of(action) +
+                                      ", and the application can still write. Correct the rows that violate it, then "
+                                      "rerun the migration."};
+  const std::string rename = "ALTER TABLE " + table_of(action) + " RENAME CONSTRAINT ";
+  pieces.push_back(outside(piece(stage, 0, validation_sql(validation), validation.drop())));
+  pieces.push_back(piece(stage, 1, rename + validation.name + " TO " + name, rename + name + " TO " + validation.name));
+  if (action.kind != ActionKind::kAddConstraint) return true;
+  // The author's down migration drops the constraint under its final name.
+  Action named = action;
+  named.part = check.name;
+  Piece& last = pieces.back();
+  last.principal = last.down_last = true;
+  last.acts_as = meaning_of(named);
+  last.down = validation.add();
+  return true;
+}
 
 Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAction& judged) {
   if (!action.using_index.empty()) return std::nullopt;
@@ -22,13 +66,16 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
   // That a default keeps it, only the scan proves: without one it has to wait.
   const bool by_default = std::ranges::any_of(action.columns, [&](const std::string& column) {
     const Added* added = added_column(action.object, column);
-    return added != nullptr && added->action.fills_itself;
+    return added != nullptr && (added->action.fills_itself || filled_.contains(apart_key(action.object, column)));
   });
-  const bool on_new_column = is_pre(judged) && !by_default;
-  const Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
-  const std::string columns_word = foreign && action.columns.size() == 1 ? action.columns.front() : "";
-  const std::string name = columns_word.empty() ? made_name({action.object.name, foreign ? "fkey" : "check"})
-                                                : servers_name({action.object.name, columns_word, "fkey"});
+  const std::string name = name_for(action);
+  const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
+  // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
+  const bool waits_for_drop = replaced != dropped_constraints_.end() && (replaced->second || action.cascade);
+  const bool on_new_column = is_pre(judged) && !by_default && !waits_for_drop;
+  Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
+  if (judged.judgement.verdict == Verdict::kAmbiguous) stage = options_.unclear.value_or(stage);
+  if (waits_for_drop) stage = Stage::kPostDeploy;
   const auto apart = not_valid(statement_, action.position, name);
   if (!apart) return not_taken_apart();
   Pieces pieces;
@@ -38,6 +85,7 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
     pieces.push_back(principal(pre(0, alone ? "" : apart->sql)));
     return pieces;
   }
+  if (!on_new_column && append_check(pieces, stage, action, *apart)) return pieces;
   pieces.push_back(principal(piece(stage, 0, apart->sql)));
   const bool later = on_new_column && options_.stages.new_constraint == Stage::kPostDeploy;
   pieces.push_back(piece(later ? Stage::kPostDeploy : stage, later ? 0 : 1,
@@ -52,7 +100,11 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction&
                      "it is, and its index is built under a lock that blocks writes");
     return std::nullopt;
   }
-  const std::optional<Stage> stage = is_pre(judged) ? Stage::kPreDeploy : options_.unclear;
+  const std::string name = name_for(action);
+  const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
+  const bool replaces = replaced != dropped_constraints_.end();
+  std::optional<Stage> stage = is_pre(judged) ? Stage::kPreDeploy : options_.unclear;
+  if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "makes " + (action.columns.empty() ? std::string("columns") : action.columns.front()) + " of " +
@@ -60,10 +112,9 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction&
                       " unique: before the deployment only if old code never writes the same value twice, else after "
                       "it. Say which: --stage pre_deploy or --stage post_deploy, or -- syzygy:stage in the file");
   }
-  std::vector<std::string_view> words{action.object.name};
-  for (const std::string& column : action.columns) words.push_back(column);
-  words.emplace_back("key");
-  const auto apart = unique_apart(statement_, action.position, table_of(action), servers_name(words));
+  // The index of a replaced constraint still has the name while the new one is built.
+  const auto apart = unique_apart(statement_, action.position, table_of(action), name,
+                                  replaces ? constraint_name(action, name, "pending") : "");
   if (!apart) return not_taken_apart();
   Piece index =
       outside(piece(*stage, 0, apart->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart->name)));
@@ -71,6 +122,9 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction&
   Pieces pieces;
   pieces.push_back(std::move(index));
   pieces.push_back(principal(piece(*stage, 1, apart->constraint)));
+  Action named = action;  // USING INDEX does not show which columns the constraint needs
+  named.part = name;
+  pieces.back().acts_as = meaning_of(named);
   return pieces;
 }
 
@@ -101,7 +155,9 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const JudgedActio
                       ": before the deployment only if old code never writes the same value twice, else after it. Say "
                       "which: --stage pre_deploy or --stage post_deploy, or -- syzygy:stage in the file");
   }
-  const auto apart = concurrently(statement_, 0);
+  const auto apart = concurrently(statement_, 0, [&](const std::string& name) {
+    return schema_.exists({ObjectKind::kIndex, action.on.schema, name});
+  });
   if (!apart) return not_taken_apart();
   Pieces pieces;
   pieces.push_back(principal(outside(piece(*stage, 0, apart->sql))));

@@ -191,6 +191,18 @@ std::size_t command_count(std::string_view statement) {
   return alter == nullptr ? 0 : alter->n_cmds;
 }
 
+TableClause table_clause_of(std::string_view statement) {
+  Lexer lexer(Dialect::kPostgres, statement);
+  const auto next = [&] { return lexer.next_visible().value_or(Lexeme{}); };
+  TableClause clause;
+  if (!next().is("ALTER") || !next().is("TABLE")) return clause;
+  Lexeme token = next();
+  clause.if_exists = token.is("IF") && next().is("EXISTS");
+  if (clause.if_exists) token = next();
+  clause.only = token.is("ONLY");
+  return clause;
+}
+
 std::optional<std::string> only_command(std::string_view statement, std::size_t position) {
   auto tree = Tree::read(statement);
   if (tree == nullptr || keep_command(*tree, position) == nullptr) return std::nullopt;
@@ -200,8 +212,10 @@ std::optional<std::string> only_command(std::string_view statement, std::size_t 
 std::optional<std::string> change_added_column(std::string_view statement, std::size_t position,
                                                const ColumnChange& change) {
   auto tree = Tree::read(statement);
-  PgQuery__ColumnDef* column = tree == nullptr ? nullptr : column_of(keep_command(*tree, position));
+  PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
+  PgQuery__ColumnDef* column = column_of(command);
   if (column == nullptr) return std::nullopt;
+  if (change.drop_if_not_exists) command->missing_ok = 0;
   std::unique_ptr<Tree> given;  // outlives the writing
   std::vector<PgQuery__Node*> kept;
   PgQuery__Node* any = nullptr;
@@ -251,12 +265,16 @@ std::optional<std::string> change_added_column(std::string_view statement, std::
 
 std::optional<std::string> default_of(std::string_view statement, std::size_t position) {
   auto tree = Tree::read(statement);
-  const PgQuery__ColumnDef* column = tree == nullptr ? nullptr : column_of(keep_command(*tree, position));
+  const PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
+  if (command != nullptr && command->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault) {
+    return expression_text(command->def);
+  }
+  const PgQuery__ColumnDef* column = column_of(command);
   const PgQuery__Constraint* found = column == nullptr ? nullptr : default_in(*column);
   return found == nullptr ? std::nullopt : expression_text(found->raw_expr);
 }
 
-std::optional<std::string> type_of(std::string_view statement, std::size_t position) {
+std::optional<ColumnType> type_of(std::string_view statement, std::size_t position) {
   auto tree = Tree::read(statement);
   const PgQuery__ColumnDef* column = tree == nullptr ? nullptr : column_of(keep_command(*tree, position));
   auto cast = Tree::read("SELECT NULL::int");
@@ -267,13 +285,21 @@ std::optional<std::string> type_of(std::string_view statement, std::size_t posit
   auto text = cast->write();
   constexpr std::string_view kBefore = "SELECT NULL::";
   if (!text || !text->starts_with(kBefore)) return std::nullopt;
-  return text->substr(kBefore.size());
+  ColumnType type{text->substr(kBefore.size()), {}};
+  for (std::size_t i = 0; column->coll_clause != nullptr && i < column->coll_clause->n_collname; ++i) {
+    type.collation += (i == 0 ? " COLLATE " : ".") + sql_name(column->coll_clause->collname[i]->string->sval);
+  }
+  return type;
 }
 
-std::optional<std::string> using_of(std::string_view statement, std::size_t position) {
-  auto tree = Tree::read(statement);
-  const PgQuery__ColumnDef* column = tree == nullptr ? nullptr : column_of(keep_command(*tree, position));
-  return column == nullptr ? std::nullopt : expression_text(column->raw_default);
+std::optional<std::string> using_of(std::string_view statement, const Action& action) {
+  const std::size_t begin = offset_of(Dialect::kPostgres, statement, action);
+  const std::string_view clause = statement.substr(begin, clause_end(Dialect::kPostgres, statement, begin) - begin);
+  Lexer lexer(Dialect::kPostgres, clause);
+  while (const auto token = lexer.next_visible()) {
+    if (token->is("USING")) return std::string(clause.substr(lexer.next_visible().value_or(*token).offset));
+  }
+  return std::nullopt;
 }
 
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
@@ -358,7 +384,7 @@ std::optional<Apart> not_valid(std::string_view statement, std::size_t position,
 }
 
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,
-                                        const std::string& name) {
+                                        const std::string& name, const std::string& index_name) {
   auto tree = Tree::read(statement);
   const PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
   PgQuery__Constraint* constraint = command == nullptr ? nullptr : constraint_of(command->def);
@@ -375,7 +401,7 @@ std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t 
   };
   name_unless_named(*tree, *constraint, name);
   UniqueApart apart;
-  apart.name = constraint->conname;
+  apart.name = index_name.empty() ? constraint->conname : index_name;
   apart.index = "CREATE UNIQUE INDEX CONCURRENTLY " + sql_name(apart.name) + " ON " + table + " (" +
                 columns(constraint->n_keys, constraint->keys) + ")";
   if (constraint->n_including > 0) {
@@ -440,8 +466,8 @@ std::string_view word_for(const PgQuery__Node* node, bool& weak) {
   }
 }
 
-// The name that PostgreSQL would make up, where no other relation has it.
-std::string name_of_index(const PgQuery__IndexStmt& index) {
+// The name that PostgreSQL would make up.
+std::string name_of_index(const PgQuery__IndexStmt& index, const std::function<bool(const std::string&)>& is_taken) {
   std::vector<std::string> columns;
   const auto add = [&](PgQuery__Node* const* params, std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) {
@@ -461,18 +487,25 @@ std::string name_of_index(const PgQuery__IndexStmt& index) {
   std::vector<std::string_view> words{index.relation->relname};
   words.insert(words.end(), columns.begin(), columns.end());
   words.emplace_back("idx");
-  return servers_name(words);
+  std::string name = servers_name(words);
+  for (int n = 1; is_taken && is_taken(name); ++n) {
+    const std::string label = "idx" + std::to_string(n);
+    words.back() = label;
+    name = servers_name(words);
+  }
+  return name;
 }
 
 }  // namespace
 
-std::optional<Apart> concurrently(std::string_view statement, std::size_t position) {
+std::optional<Apart> concurrently(std::string_view statement, std::size_t position,
+                                  const std::function<bool(const std::string&)>& is_taken) {
   auto tree = Tree::read(statement);
   if (tree == nullptr) return std::nullopt;
   PgQuery__Node* node = tree->statement();
   if (node->node_case == PG_QUERY__NODE__NODE_INDEX_STMT) {
     const PgQuery__IndexStmt* index = node->index_stmt;
-    std::string named = *index->idxname != '\0' ? index->idxname : name_of_index(*index);
+    std::string named = *index->idxname != '\0' ? index->idxname : name_of_index(*index, is_taken);
     // Its own text with a word or two more: an expression of an index is not always written again so that it parses.
     Lexer lexer(Dialect::kPostgres, statement);
     std::string text(statement);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,12 @@ inline constexpr std::size_t kDeparseBytesMax = 64 << 10;
 
 // How many commands the ALTER TABLE has; 0: it is none.
 std::size_t command_count(std::string_view statement);
+// What precedes the table's name in an ALTER TABLE.
+struct TableClause {
+  bool if_exists = false;
+  bool only = false;
+};
+TableClause table_clause_of(std::string_view statement);
 // The ALTER TABLE with only its n-th command.
 std::optional<std::string> only_command(std::string_view statement, std::size_t position);
 
@@ -27,16 +34,22 @@ struct ColumnChange {
   bool drop_not_null = false;
   bool drop_default = false;
   bool drop_constraints = false;  // REFERENCES, CHECK, UNIQUE, PRIMARY KEY
-  std::string set_default;        // an expression; empty: none
+  bool drop_if_not_exists = false;
+  std::string set_default;  // an expression; empty: none
 };
 // The ALTER TABLE with only its n-th command, an ADD COLUMN, changed.
 std::optional<std::string> change_added_column(std::string_view statement, std::size_t position,
                                                const ColumnChange& change);
-// Of that ADD COLUMN: the default's expression.
+// Of that ADD COLUMN, or of a SET DEFAULT: the default's expression.
 std::optional<std::string> default_of(std::string_view statement, std::size_t position);
-// Of an ALTER COLUMN ... TYPE: the new type as written, with its COLLATE; the expression behind USING.
-std::optional<std::string> type_of(std::string_view statement, std::size_t position);
-std::optional<std::string> using_of(std::string_view statement, std::size_t position);
+// Of an ALTER COLUMN ... TYPE: the new type.
+struct ColumnType {
+  std::string name;
+  std::string collation;  // " COLLATE ...", or empty
+};
+std::optional<ColumnType> type_of(std::string_view statement, std::size_t position);
+// Its USING expression as written, since the deparser can lose parentheses; nullopt if it has none.
+std::optional<std::string> using_of(std::string_view statement, const Action& action);
 // The constraints that the ADD COLUMN holds (REFERENCES, CHECK, UNIQUE), each as an ALTER TABLE ... ADD CONSTRAINT name
 // of its own: NOT VALID, unless it is `unique`.
 struct Apart {
@@ -55,13 +68,15 @@ std::optional<Apart> not_valid(std::string_view statement, std::size_t position,
 struct UniqueApart {
   std::string index;
   std::string constraint;
-  std::string name;
+  std::string name;  // of the index
 };
+// The index has the constraint's name unless `index_name` is given; ADD CONSTRAINT then renames it.
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,
-                                        const std::string& name);
+                                        const std::string& name, const std::string& index_name = {});
 // CREATE INDEX CONCURRENTLY (named, unless it is; its text otherwise as it was), DROP INDEX CONCURRENTLY; of a DROP
 // INDEX only the n-th.
-std::optional<Apart> concurrently(std::string_view statement, std::size_t position);
+std::optional<Apart> concurrently(std::string_view statement, std::size_t position,
+                                  const std::function<bool(const std::string&)>& is_taken = {});
 
 // Is this one expression, and nothing but that?
 bool is_expression(std::string_view text);

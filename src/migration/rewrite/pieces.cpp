@@ -1,6 +1,7 @@
 #include "migration/rewrite/pieces.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
@@ -10,12 +11,21 @@
 namespace syzygy {
 namespace {
 
-// SET lock_timeout = ... holds for what follows it, so every file that has some of that needs it.
-bool is_setting(Dialect dialect, std::string_view statement, const Meaning& meaning) {
-  Lexer lexer(dialect, statement);
-  const auto word = lexer.next_visible();
-  return word && (word->is("SET") || word->is("RESET") ||
-                  (word->is("SELECT") && meaning.actions.back().kind == ActionKind::kSession));  // set_config()
+// The order in which PostgreSQL runs the subcommands of an ALTER TABLE. Among those that in_order() ranks equally,
+// defaults go first because they are pre-deploy, and keys precede the foreign keys that may reference them.
+std::vector<const Action*> in_execution_order(const Meaning& meaning) {
+  std::vector<const Action*> actions = in_order(meaning);
+  if (!meaning.alters_table) return actions;
+  const auto is_constraint = [](const Action* action) {
+    return action->kind == ActionKind::kAddConstraint || action->kind == ActionKind::kSetNotNull;
+  };
+  const auto rank = [](const Action* action) {
+    const bool sets_default = action->kind == ActionKind::kSetDefault && !action->identity;
+    const bool key = action->constraint == ConstraintKind::kUnique || action->constraint == ConstraintKind::kPrimaryKey;
+    return std::tuple(!sets_default, !key, action->kind == ActionKind::kValidateConstraint, action->position);
+  };
+  std::ranges::sort(std::ranges::find_if(actions, is_constraint), actions.end(), {}, rank);
+  return actions;
 }
 
 }  // namespace
@@ -55,7 +65,26 @@ std::string Rewriter::name_beside(const Action& action, std::string_view name) c
 }
 std::string Rewriter::table_of(const Action& action) const { return name_beside(action, action.object.name); }
 std::string Rewriter::alter_column(const Action& action) const {
-  return "ALTER TABLE " + table_of(action) + " ALTER COLUMN " + sql_name(action.part);
+  return std::string("ALTER TABLE ") + (table_clause_.only ? "ONLY " : "") + table_of(action) + " ALTER COLUMN " +
+         sql_name(action.part);
+}
+
+bool Rewriter::begins_with(std::string_view keyword) const {
+  return Lexer(options_.dialect, statement_).next_visible().value_or(Lexeme{}).is(keyword);
+}
+
+Meaning Rewriter::meaning_of(const Action& action) const {
+  Meaning meaning;
+  meaning.actions = {action};
+  meaning.names = meaning_->names;
+  return meaning;
+}
+
+bool Rewriter::any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const {
+  return std::any_of(meaning_ + 1, migration_.data() + migration_.size(), [&](const Meaning& later) {
+    return std::ranges::any_of(
+        later.actions, [&](const Action& action) { return same_object(action.object, table) && matches(action); });
+  });
 }
 
 std::unexpected<Error> Rewriter::refuse(std::string reason, const std::string& why,
@@ -66,6 +95,11 @@ std::unexpected<Error> Rewriter::refuse(std::string reason, const std::string& w
 }
 
 std::unexpected<Error> Rewriter::not_taken_apart() const {
+  if (begins_with("DO")) {
+    return refuse("SPLIT_NOT_UNDERSTOOD",
+                  "this DO block holds a statement that would have to be rewritten. Move that statement out of the "
+                  "block, or pass --organize to sort the statements without rewriting them");
+  }
   return refuse("SPLIT_NOT_UNDERSTOOD",
                 "this statement cannot be taken apart (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
                     " KiB, or newer than the grammar of PostgreSQL 15); write its commands as statements of their own");
@@ -99,11 +133,18 @@ bool Rewriter::is_partitioned(const ObjectName& table) const {
   return known != nullptr && known->partitioned;
 }
 
-void Rewriter::remember(const Action& action, bool treated) {
+void Rewriter::remember(const Action& action, const JudgedAction& judged, bool treated) {
+  if (action.kind == ActionKind::kDropConstraint) {
+    dropped_constraints_[apart_key(action.object, action.part)] = judged.judgement.verdict == Verdict::kPostDeploy;
+  }
   if (action.kind == ActionKind::kSession && action.note == "timezone") utc_ = is_utc(action.new_name);
   if (action.kind == ActionKind::kSession && action.note == "search_path") own_.clear();
   const bool makes = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kCreate;
   if (makes && treated) apart_.insert(apart_key(action.object, action.part));
+  for (Added& added : added_) {
+    if (action.kind != ActionKind::kSetDefault || &added != added_column(action.object, action.part)) continue;
+    added.expression = default_of(statement_, action.position).value_or(added.expression);
+  }
   if (action.kind != ActionKind::kAddColumn) return;
   added_.push_back({action, default_of(statement_, action.position).value_or("")});
 }
@@ -112,6 +153,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
                                                const JudgedStatement& judged, const std::string& place,
                                                const std::string& file, std::size_t line) {
   statement_ = statement;
+  meaning_ = &meaning;
   place_ = place;
   file_ = file;
   line_ = line;
@@ -119,13 +161,23 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   bool any = false;
   const bool postgres = options_.dialect == Dialect::kPostgres;
   const bool rewrites = postgres && !options_.organize;
-  for (std::size_t i = 0; !options_.organize && i < meaning.actions.size(); ++i) {
-    auto done = postgres ? treat(meaning.actions[i], judged.actions[i])
-                         : treat_in_sqlite(meaning.actions[i], judged.actions[i]);
+  table_clause_ = postgres ? table_clause_of(statement) : TableClause{};
+  std::vector<std::size_t> order;
+  for (const Action* action : in_execution_order(meaning)) {
+    const auto i = static_cast<std::size_t>(action - meaning.actions.data());
+    order.push_back(i);
+    if (options_.organize) continue;
+    auto done = postgres ? treat(*action, judged.actions[i]) : treat_in_sqlite(*action, judged.actions[i]);
     if (!done) return std::unexpected(done.error());
     treated[i] = std::move(*done);
     any = any || treated[i].has_value();
-    if (postgres) remember(meaning.actions[i], treated[i].has_value());
+    if (postgres) remember(*action, judged.actions[i], treated[i].has_value());
+    if (meaning.alters_table) schema_.apply(*action);
+  }
+  if (!meaning.alters_table) schema_.apply(meaning);
+  if (any && statement.contains(kGeneratedTag)) {
+    return refuse("SPLIT_REFUSED", "contains " + std::string(kGeneratedTag) +
+                                       ", which split uses to quote the SQL that it writes. Use another name or tag");
   }
 
   // Several commands of one ALTER TABLE, of which some are rewritten, or which belong to both stages: each alone.
@@ -169,11 +221,14 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
         same.down = alter_column(only) + " SET DEFAULT " + added->expression;
       }
     }
+    same.command = ++commands_;
     pieces.push_back(std::move(same));
     return pieces;
   }
-  for (std::size_t i = 0; i < meaning.actions.size(); ++i) {
+  for (const std::size_t i : order) {
+    ++commands_;
     if (treated[i]) {
+      for (Piece& piece : *treated[i]) piece.command = commands_;
       std::ranges::move(*treated[i], std::back_inserter(pieces));
       continue;
     }
@@ -181,6 +236,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     if (!alone) return not_taken_apart();
     auto kept = as_it_is(judged.actions[i].judgement, *alone);
     if (!kept) return std::unexpected(kept.error());
+    kept->command = commands_;
     pieces.push_back(std::move(*kept));
   }
   return pieces;
@@ -204,6 +260,17 @@ Rewriter::Treated Rewriter::treat(const Action& action, const JudgedAction& judg
   const bool drops = action.kind == ActionKind::kDropColumn || action.kind == ActionKind::kDrop;
   if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, judged);
   if (judged.use != Use::kInUse) return std::nullopt;
+  // Generated statements would fail where the original one does nothing. drop_column() handles that itself.
+  if (table_clause_.if_exists && !drops && !schema_.exists(action.object)) {
+    const std::string unknown =
+        "no earlier migration creates " + describe(action.object) + ", which it alters IF EXISTS";
+    if (action.kind == ActionKind::kRename && action.note != "constraint") {
+      return refuse("SPLIT_REFUSED",
+                    unknown + ", so the rename cannot be bridged. Pass --database, or remove IF EXISTS");
+    }
+    notes_.push_back(place_ + ": " + unknown + ", so the statement is not rewritten");
+    return std::nullopt;
+  }
   const bool table = action.object.kind == ObjectKind::kTable;
   switch (action.kind) {
     case ActionKind::kAddColumn: {
@@ -217,13 +284,17 @@ Rewriter::Treated Rewriter::treat(const Action& action, const JudgedAction& judg
     case ActionKind::kDropColumn:
       return table ? drop_column(action) : Treated(std::nullopt);
     case ActionKind::kDropDefault:
-      return table ? drop_default(action) : Treated(std::nullopt);
+      return table ? drop_default(action, judged) : Treated(std::nullopt);
     case ActionKind::kSetNotNull:
       return table ? set_not_null(action, judged) : Treated(std::nullopt);
     case ActionKind::kAddConstraint:
       return table ? add_constraint(action, judged) : Treated(std::nullopt);
     case ActionKind::kAlterColumnType:
       return table ? change_type(action, judged) : Treated(std::nullopt);
+    case ActionKind::kSetDefault:
+      return set_default(action);
+    case ActionKind::kUpdate:
+      return fill(action, judged);
     case ActionKind::kRename:
       return table && (action.part.empty() || action.note == "column") ? rename(action, judged) : Treated(std::nullopt);
     case ActionKind::kCreate:

@@ -5,14 +5,20 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "migration/plan/footprint.h"
+#include "migration/rewrite/backfill.h"
+#include "migration/rewrite/bridge.h"
+#include "migration/rewrite/deparse.h"
+#include "migration/rewrite/preconditions.h"
 #include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
 #include "migration/schema/types.h"
@@ -20,6 +26,9 @@
 #include "migration/stage/stage.h"
 
 namespace syzygy {
+
+// Begins the dollar-quote tags of generated blocks.
+inline constexpr std::string_view kGeneratedTag = "$syzygy";
 
 struct Piece {
   Stage stage = Stage::kPreDeploy;
@@ -29,13 +38,21 @@ struct Piece {
   bool setting = false;       // SET: repeated where what follows it goes
   bool needs_marker = false;  // its stage cannot be told from the directory
   bool principal = true;      // what the statement is about; its way back belongs to this piece
-  std::string text;           // the new statement, without a semicolon; empty: the old one, byte for byte
-  std::string down;           // undoes it; empty: what the author wrote does, or nothing has to
+  bool scans = false;         // reads the whole table, so it must not follow a lock in its transaction
+  bool repeats = false;       // repeats a pre-deploy piece, so later statements do not depend on it
+  bool swaps = false;         // replaces a column with its converted copy
+  bool adopts = false;        // indexes a partitioned table, which adopts matching indexes of its partitions
+  bool delayed = false;       // drops what a later piece restores, so it runs as late as it can
+  std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
+  // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
+  std::optional<Meaning> acts_as;
+  std::string down;  // undoes it; empty: what the author wrote does, or nothing has to
   bool down_outside = false;
   bool down_last = false;  // behind what the author wrote for the way back, not before it
   // Of a column that the migration adds, by the rewriter's key: what it gets after the deployment; that it is dropped.
   std::string completes;
   std::string drops;
+  std::size_t command = 0;  // counts the migration's statements, and the subcommands of those that are taken apart
 
   // Set by the splitter.
   std::size_t statement = 0;
@@ -50,12 +67,25 @@ std::string described(const Action& action);
 
 class Rewriter {
  public:
-  // All by reference: `schema` as it stands before the statement that is asked about, `directory` as the migrations
-  // before this one leave it, `own` as Migration::schema.
+  // All by reference. `schema` is the database before the migration, `directory` what the earlier migrations alone
+  // reveal of it, `own` Migration::schema. `has_post_stage`: part of the migration will run after the deployment.
   Rewriter(const SplitOptions& options, const Schema& schema, const Schema& directory, const std::string& own,
-           std::vector<std::string>& notes)
-      : options_(options), schema_(schema), directory_(directory), own_(own), notes_(notes) {}
+           std::span<const Meaning> migration, bool has_post_stage, std::vector<std::string>& notes)
+      : options_(options),
+        schema_(schema),
+        initial_(schema),
+        directory_(directory),
+        own_(own),
+        migration_(migration),
+        has_post_stage_(has_post_stage),
+        notes_(notes) {
+    schema_.begin_migration();
+  }
 
+  // After the statements that pieces_of() has seen.
+  [[nodiscard]] const Schema& schema() const { return schema_; }
+
+  // REQUIRES: called for each statement in order; `meaning` is an element of `migration`.
   // Errors: as split_migration().
   Result<std::vector<Piece>> pieces_of(const std::string& statement, const Meaning& meaning,
                                        const JudgedStatement& judged, const std::string& place, const std::string& file,
@@ -68,11 +98,6 @@ class Rewriter {
     std::string expression;  // its default; empty: none
   };
   using Treated = Result<std::optional<Pieces>>;  // nullopt: it stays as it is
-
-  // A trigger that keeps a column equal to another one, and its function.
-  struct Keeper {
-    std::string trigger, function, body;
-  };
 
   // A piece that stands beside the principal one; the same outside a transaction, or as the principal one.
   static Piece piece(Stage stage, std::size_t step, std::string text, std::string down = {});
@@ -89,23 +114,46 @@ class Rewriter {
   Treated add_column(const Action& action);
   Treated add_empty_column(const Action& action);
   [[nodiscard]] bool append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const;
+  [[nodiscard]] Piece drop_prelude(const Action& action, std::string statement) const;
   Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
   Treated drop_column(const Action& action);
-  Treated drop_default(const Action& action);
+  Treated drop_default(const Action& action, const JudgedAction& judged);
   Treated set_not_null(const Action& action, const JudgedAction& judged);
   Treated drop_made_apart(const Action& action, const JudgedAction& judged);
   // constraint_pieces.cpp
   Treated add_constraint(const Action& action, const JudgedAction& judged);
+  [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
+  [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
   Treated add_unique(const Action& action, const JudgedAction& judged);
   Treated create_index(const Action& action, const JudgedAction& judged);
   Treated drop_index(const Action& action, const JudgedAction& judged);
-  // bridge_pieces.cpp
+  // rename_pieces.cpp
   Treated rename(const Action& action, const JudgedAction& judged);
+  Treated rename_table(const Action& action);
+  Treated rename_column(const Action& action);
+  // type_pieces.cpp
   Treated change_type(const Action& action, const JudgedAction& judged);
   Treated change_type_without_rewrite(const Action& action, const JudgedAction& judged, TypeWork work);
   [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
-  static void append_kept_column(Pieces& pieces, const std::string& table, const std::string& definition,
-                                 const std::string& column, const Keeper& keeper);
+  // fill_pieces.cpp
+  Treated fill(const Action& action, const JudgedAction& judged);
+  Treated set_default(const Action& action);
+  [[nodiscard]] bool can_derive(const Action& action, const Conversion& conversion) const;
+  Treated derive_column(const Action& action, const std::string& value, const Conversion& conversion);
+  // bridge_pieces.cpp
+  // The guard for the generated file, or a refusal: "<what>, but <the obstacle>. <alternative>".
+  Result<std::string> guard_for(const Preconditions& preconditions, const std::string& what,
+                                const std::string& alternative);
+  [[nodiscard]] std::unexpected<Error> refuse_domain(const std::string& what, const std::string& domain) const;
+  [[nodiscard]] Bridge bridge_for(const Action& action, const std::string& column, const std::string& helper,
+                                  std::string type) const;
+  // Four pieces: install, backfill, verify, and `finish`, which is the principal one.
+  [[nodiscard]] Pieces bridge_pieces(const Action& action, const Preconditions& preconditions, const std::string& guard,
+                                     const Bridge& bridge, const Validation& verification, std::string finish) const;
+  static constexpr std::size_t kBackfillPiece = 1;
+  [[nodiscard]] Piece backfill_piece(const Action& action, const Backfill& backfill) const;
+  static std::string trigger_name(char prefix, const Action& action, const std::string& column);
+  static std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
   // sqlite_pieces.cpp
   Treated treat_in_sqlite(const Action& action, const JudgedAction& judged);
   Treated add_column_in_sqlite(const Action& action);
@@ -125,20 +173,34 @@ class Rewriter {
   [[nodiscard]] std::optional<Piece> as_written(Stage stage, const Action& action) const;
   [[nodiscard]] const Added* added_column(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] bool is_partitioned(const ObjectName& table) const;
-  void remember(const Action& action, bool treated);
+  [[nodiscard]] bool begins_with(std::string_view keyword) const;
+  [[nodiscard]] Meaning meaning_of(const Action& action) const;  // of one action of the statement at hand
+  // Whether a later statement has such an action on the table.
+  [[nodiscard]] bool any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const;
+  void remember(const Action& action, const JudgedAction& judged, bool treated);
 
   const SplitOptions& options_;
-  const Schema& schema_;
+  Schema schema_;
+  const Schema& initial_;  // before the migration
   const Schema& directory_;
   std::string own_;  // empty once the migration has set another search_path
+  std::span<const Meaning> migration_;
+  bool has_post_stage_;
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
   // Its columns and indexes on tables in use that come in files of their own: in a later one they are not new any more.
   std::set<std::string> apart_;
+  std::set<std::string> filled_;            // new columns that an UPDATE has filled, by apart_key()
+  std::set<std::string> swapped_not_null_;  // columns whose type change also makes them NOT NULL
+  // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
+  std::map<std::string, bool> dropped_constraints_;
+  std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 
   // Of the statement at hand.
   std::string statement_;
+  const Meaning* meaning_ = nullptr;
+  TableClause table_clause_;
   std::string place_;
   std::string file_;
   std::size_t line_ = 0;

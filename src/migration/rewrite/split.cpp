@@ -11,6 +11,7 @@
 #include "migration/plan/doors.h"
 #include "migration/rewrite/chunks.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
@@ -81,14 +82,18 @@ class Splitter {
                     "the file has more than " + std::to_string(kSplitStatementsMax) +
                         " statements (the limit for splitting); move what is data into a migration of its own");
     }
+    if (migration_.up.stage && migration_.up.text.contains(kGeneratedTag)) return nothing("split wrote it");
     qualify(options_.dialect, up_.meanings, directory_, migration_.schema);
     effects_ = options_.effects.size() == up_.meanings.size() ? options_.effects : up_.meanings;
     if (options_.dialect == Dialect::kSqlite) qualify(options_.dialect, effects_, directory_);
     Schema after = directory_;
     judged_ = judge(effects_, migration_.up.no_transaction, options_.stages.new_constraint, after);
-    schema_.begin_migration();
     if (options_.dialect == Dialect::kSqlite && migration_.up.no_transaction) return as_a_whole();
-    if (auto cut = cut_into_pieces(); !cut) return std::unexpected(cut.error());
+    if (auto cut = cut_into_pieces(has_post_stage()); !cut) return std::unexpected(cut.error());
+    // A recipe has added a post-deploy stage, and some statements are treated differently if there is one.
+    if (!has_post_stage() && std::ranges::count(pieces_, Stage::kPostDeploy, &Piece::stage) > 0) {
+      if (auto cut = cut_into_pieces(true); !cut) return std::unexpected(cut.error());
+    }
     if (auto apart = check_columns(); !apart) return std::unexpected(apart.error());
     for (Piece& piece : pieces_) {
       // Without its text a statement needs all columns: so a COMMENT goes with whatever is done to its table.
@@ -96,15 +101,19 @@ class Splitter {
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
       piece.footprint = footprint_of(options_.dialect, {written}, {piece.meaning}, directory_);
     }
-    place_neutral();
+    assign_stages(pieces_);
+    drop_impossible_repeats();
     if (auto ordered = check_order(); !ordered) return std::unexpected(ordered.error());
     if (auto whole = check_copies(); !whole) return std::unexpected(whole.error());
+    if (auto current = check_snapshots(); !current) return std::unexpected(current.error());
     if (auto kept = check_types(); !kept) return std::unexpected(kept.error());
-    arrange();
+    assign_rounds(pieces_);
+    group_into_files();
     if (auto closed = check_doors(); !closed) return std::unexpected(closed.error());
     if (auto whole = check_transaction(); !whole) return std::unexpected(whole.error());
     if (files_.empty()) return nothing("it only changes settings");
     if (!rewritten_ && files_.size() == 1) {
+      if (needs_marker(files_.front().stage)) return with_marker(files_.front().stage);
       const bool post = files_.front().stage == Stage::kPostDeploy;
       return nothing("every statement of it is " + std::string(to_string(files_.front().stage)) +
                      ", and none has a safer form" +
@@ -136,6 +145,33 @@ class Splitter {
     return result;
   }
 
+  // The stage came from --stage, so `migrate` would ask again unless the file records it.
+  [[nodiscard]] bool needs_marker(Stage stage) const {
+    return migration_.up.stage != stage && std::ranges::any_of(judged_, [](const JudgedStatement& judged) {
+             return judged.whole.verdict == Verdict::kAmbiguous;
+           });
+  }
+
+  // The migration as it is, with a stage.
+  Result<SplitResult> with_marker(Stage stage) {
+    SplitPart part{stage, migration_.up.no_transaction, without_directives(migration_.up.text), {}};
+    if (migration_.down) {
+      part.down = without_directives(migration_.down->text);
+      part.down_no_transaction = migration_.down->no_transaction;
+    }
+    return SplitResult{{std::move(part)}, {}, std::move(notes_)};
+  }
+
+  [[nodiscard]] bool has_post_stage() const {
+    return std::ranges::any_of(judged_, [&](const JudgedStatement& judged) {
+      return std::ranges::any_of(judged.actions, [&](const JudgedAction& one) {
+        const Verdict verdict = one.judgement.verdict;
+        return verdict == Verdict::kPostDeploy ||
+               (verdict == Verdict::kAmbiguous && options_.unclear == Stage::kPostDeploy);
+      });
+    });
+  }
+
   [[nodiscard]] std::string place(std::size_t statement) const {
     return at(migration_.up.path, up_.statements[statement].place);
   }
@@ -147,7 +183,7 @@ class Splitter {
 
   // Its BEGIN, COMMIT and PRAGMA hold its statements together; they cannot be taken apart by themselves.
   Result<SplitResult> as_a_whole() {
-    Rewriter rewriter(options_, schema_, directory_, migration_.schema, notes_);
+    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, has_post_stage(), notes_);
     std::optional<Stage> stage;
     std::size_t settled = up_.first;
     for (std::size_t i = up_.first; i < up_.last; ++i) {
@@ -169,6 +205,7 @@ class Splitter {
         stage = piece.stage;
       }
     }
+    if (stage && needs_marker(*stage)) return with_marker(*stage);
     return nothing(stage ? "every statement of it is " + std::string(to_string(*stage))
                          : std::string("nothing in it concerns code that runs"));
   }
@@ -214,8 +251,10 @@ class Splitter {
     return stage;
   }
 
-  Result<void> cut_into_pieces() {
-    Rewriter rewriter(options_, schema_, directory_, migration_.schema, notes_);
+  Result<void> cut_into_pieces(bool with_post_stage) {
+    pieces_.clear();
+    notes_.clear();
+    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, with_post_stage, notes_);
     const auto [rebuild, rebuilt] = rebuilding();
     std::optional<Stage> of_rebuild;
     for (std::size_t i = up_.first; i < up_.last; ++i) {
@@ -234,6 +273,7 @@ class Splitter {
         Piece piece;
         piece.stage = of_rebuild.value_or(Stage::kPreDeploy);
         piece.statement = i;
+        piece.command = looked->front().command;
         piece.sql = statement.text;
         piece.meaning = up_.meanings[i];
         pieces_.push_back(std::move(piece));
@@ -244,13 +284,23 @@ class Splitter {
       if (!pieces) return std::unexpected(pieces.error());
       for (Piece& piece : *pieces) {
         piece.statement = i;
-        piece.sql = piece.text.empty() ? statement.text : piece.text;
-        piece.meaning = piece.text.empty() ? up_.meanings[i] : meaning_of(piece.text, i);
+        piece.sql = piece.text.empty() || piece.acts_as ? statement.text : piece.text;
+        piece.meaning = piece.acts_as        ? *piece.acts_as
+                        : piece.text.empty() ? up_.meanings[i]
+                                             : meaning_of(piece.text, rewriter.schema());
+        const bool validates =
+            std::ranges::count(piece.meaning.actions, ActionKind::kValidateConstraint, &Action::kind) > 0;
+        piece.adopts = std::ranges::any_of(piece.meaning.actions, [&](const Action& action) {
+          const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
+          const KnownTable* table = schema_.find_table(index ? action.on : action.object);
+          return (index || action.kind == ActionKind::kAddConstraint) && table != nullptr && table->partitioned;
+        });
+        // A new table has no rows to read.
+        piece.scans = piece.scans || (validates && judged_[i].actions.front().use == Use::kInUse);
         rewritten_ = rewritten_ || !piece.text.empty() || piece.needs_marker;
         if (piece.text.empty() && meaning.in_transaction == InTransaction::kRefused) piece.outside = true;
         pieces_.push_back(std::move(piece));
       }
-      schema_.apply(meaning);
     }
     keep_given_defaults();
     leave_dropped_incomplete();
@@ -274,6 +324,16 @@ class Splitter {
     }
   }
 
+  void drop_impossible_repeats() {
+    for (std::size_t i = pieces_.size(); i-- > 0;) {
+      if (!pieces_[i].repeats || can_repeat(pieces_, pieces_[i])) continue;
+      notes_.push_back(place(pieces_[i].statement) +
+                       ": the UPDATE cannot run again after the deployment, because the migration removes something "
+                       "that it may use; rows that old code inserts stay unfilled");
+      pieces_.erase(pieces_.begin() + static_cast<std::ptrdiff_t>(i));
+    }
+  }
+
   // A column that the migration drops again needs nothing after the deployment.
   void leave_dropped_incomplete() {
     std::set<std::string> dropped;
@@ -282,14 +342,10 @@ class Splitter {
                   [&](const Piece& piece) { return !piece.completes.empty() && dropped.contains(piece.completes); });
   }
 
-  // Of a statement of our own making. Where that cannot be told from its text (a backfill, a look into the catalogue),
-  // it touches what the author's statement touches.
-  [[nodiscard]] Meaning meaning_of(const std::string& text, std::size_t statement) const {
+  // Of a single generated statement.
+  [[nodiscard]] Meaning meaning_of(const std::string& text, const Schema& schema) const {
     std::vector<Meaning> one{read_meaning(options_.dialect, text)};
-    const bool opaque =
-        std::ranges::find(one.front().actions, ActionKind::kOpaque, &Action::kind) != one.front().actions.end();
-    if (opaque) return up_.meanings[statement];
-    qualify(options_.dialect, one, schema_, migration_.schema);
+    qualify(options_.dialect, one, schema, migration_.schema);
     return std::move(one.front());
   }
 
@@ -325,7 +381,6 @@ class Splitter {
       for (const std::size_t index : file.pieces) {
         const Piece& piece = pieces_[index];
         for (const Action& action : piece.meaning.actions) {
-          if (action.kind == ActionKind::kDropColumn && !piece.principal) continue;  // a bridge: its values stay
           for (const std::string& door : doors_closed_by(action)) {
             const auto by = opened.find(door);
             if (by != opened.end() && by->second.first != &file)
@@ -353,6 +408,12 @@ class Splitter {
           return parted(statement, pieces_[by->second].statement,
                         view ? "until it has run the view would be missing"
                              : "until it has run the triggers would be off for everybody");
+        }
+        for (std::size_t j = i + 1; action.temporary && action.kind == ActionKind::kCreate && j < pieces_.size(); ++j) {
+          const bool uses = std::ranges::count(pieces_[j].meaning.names, action.object.name, &ObjectName::name) > 0;
+          if (uses && file_of(j) != file_of(i)) {
+            return parted(pieces_[j].statement, statement, "a temporary object does not outlive its migration");
+          }
         }
         const bool local = action.part == kSetLocal && (action.note == "search_path" || action.note == "role");
         if (action.kind == ActionKind::kSavepoint && files_.size() > 1) {
@@ -464,14 +525,32 @@ class Splitter {
     return {};
   }
 
+  // Rows that are copied into a new table before the deployment lack what old code writes until it has ended.
+  [[nodiscard]] Result<void> check_snapshots() const {
+    if (options_.unclear == Stage::kPreDeploy || options_.organize) return {};
+    if (std::ranges::count(pieces_, Stage::kPostDeploy, &Piece::stage) == 0) return {};
+    for (const Piece& piece : pieces_) {
+      if (piece.stage != Stage::kPreDeploy || piece.neutral || !piece.text.empty()) continue;
+      for (const ObjectName& name : piece.meaning.names) {
+        Action source;
+        source.object = name;
+        if (name.kind != ObjectKind::kTable || !schema_.exists(name) || !copies(piece, source)) continue;
+        return refuse(piece.statement, "SPLIT_STAGE_NEEDED",
+                      "\"" + excerpt(options_.dialect, piece.sql, 60) + "\" would read " + describe(name) +
+                          " before the deployment and miss what old code writes there afterwards. Pass --stage "
+                          "pre_deploy to accept that, or move the statement to a post_deploy migration");
+      }
+    }
+    return {};
+  }
+
   // A column that changes its type by way of a second one needs both types, by their names, until the deployment is
   // through.
   [[nodiscard]] Result<void> check_types() const {
     const Piece* swap = nullptr;
     for (const Piece& piece : pieces_) {
+      if (piece.swaps) swap = &piece;
       for (const Action& action : effects_[piece.statement].actions) {
-        const bool swaps = !piece.text.empty() && piece.meaning.actions.front().kind == ActionKind::kRename;
-        if (action.kind == ActionKind::kAlterColumnType && swaps) swap = &piece;
         const bool type = action.object.kind == ObjectKind::kType || action.object.kind == ObjectKind::kDomain;
         if (swap != nullptr && type && takes_away(action) && piece.stage == Stage::kPreDeploy) {
           return parted(piece.statement, swap->statement, "the column would still need that type");
@@ -485,11 +564,19 @@ class Splitter {
   Result<void> check_order() const {
     for (std::size_t i = 0; i < pieces_.size(); ++i) {
       const Piece& earlier = pieces_[i];
-      if (earlier.stage != Stage::kPostDeploy || (earlier.neutral && !made_room_for(i))) continue;
+      if (earlier.stage != Stage::kPostDeploy || earlier.repeats || (earlier.neutral && !made_room_for(pieces_, i)))
+        continue;
       for (const Piece& later : pieces_) {
-        if (later.neutral || later.statement <= earlier.statement || later.stage != Stage::kPreDeploy) continue;
-        const std::string why = why_in_order(earlier.footprint, later.footprint);
+        if (later.neutral || later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
+        const std::string why = why_not_after(pieces_, earlier, later, schema_);
         if (why.empty()) continue;
+        if (earlier.statement == later.statement) {
+          return refuse(earlier.statement, "SPLIT_ORDER",
+                        "\"" + excerpt(options_.dialect, up_.statements[earlier.statement].text, 60) +
+                            "\" has a pre_deploy subcommand that may depend on a post_deploy one: " + why +
+                            ". Move the pre_deploy subcommand to an earlier migration if it does not, or to a later "
+                            "release if it does");
+        }
         return refuse(earlier.statement, "SPLIT_ORDER",
                       "\"" + excerpt(options_.dialect, up_.statements[earlier.statement].text, 60) +
                           "\" is post_deploy and would have to move behind \"" +
@@ -503,84 +590,7 @@ class Splitter {
     return {};
   }
 
-  // The earlier piece that drops, or renames away, what had the name of what this one creates.
-  [[nodiscard]] const Piece* made_room_for(std::size_t index) const {
-    for (const Action& made : pieces_[index].meaning.actions) {
-      if (made.kind != ActionKind::kCreate && made.kind != ActionKind::kReplace) continue;
-      for (std::size_t i = 0; i < index; ++i) {
-        const bool gone = std::ranges::any_of(pieces_[i].meaning.actions, [&](const Action& action) {
-          const bool goes =
-              action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
-          return goes && related(action.object, made.object);
-        });
-        if (gone) return &pieces_[i];
-      }
-    }
-    return nullptr;
-  }
-
-  // A statement that has no stage (COMMENT, ANALYZE) goes with the last one before it that it belongs together with;
-  // where there is none (a table that is gone afterwards and keeps what others need), with those behind it. What is
-  // created anew goes with the DROP before it.
-  void place_neutral() {
-    const auto is_of = [&](Stage stage) {
-      return std::ranges::any_of(pieces_, [&](const Piece& one) { return !one.neutral && one.stage == stage; });
-    };
-    if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // there is only one stage to go with
-      const Stage only = is_of(Stage::kPreDeploy) ? Stage::kPreDeploy : Stage::kPostDeploy;
-      for (Piece& piece : pieces_) piece.stage = only;
-      return;
-    }
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      if (!pieces_[i].neutral || pieces_[i].setting) continue;
-      bool needed_before = false;
-      bool needed_after = false;
-      for (std::size_t j = i + 1; j < pieces_.size(); ++j) {
-        const Piece& later = pieces_[j];
-        if (later.neutral) continue;
-        bool& needed = later.stage == Stage::kPostDeploy ? needed_after : needed_before;
-        needed = needed || !why_in_order(pieces_[i].footprint, later.footprint).empty();
-      }
-      if (needed_after && !needed_before) pieces_[i].stage = Stage::kPostDeploy;
-      if (const Piece* dropped = made_room_for(i)) {
-        pieces_[i].stage = dropped->stage;
-        continue;
-      }
-      for (std::size_t j = i; j-- > 0;) {
-        if (pieces_[j].setting) continue;
-        const Piece& mine = pieces_[i];
-        const Piece& other = pieces_[j];
-        if (mine.statement == other.statement || !other.principal) continue;
-        const std::string why = why_in_order(other.footprint, mine.footprint);
-        if (why.empty()) continue;
-        pieces_[i].stage = pieces_[j].stage;
-        break;
-      }
-    }
-  }
-
-  // Which pieces share a file. A piece comes in a later transaction than those before it that its statement, or one
-  // that it cannot change places with, needs to have committed.
-  void arrange() {
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      Piece& piece = pieces_[i];
-      std::size_t base = 0;
-      for (std::size_t j = 0; j < i; ++j) {
-        const Piece& other = pieces_[j];
-        if (other.setting || other.stage != piece.stage) continue;
-        // Nothing reads a whole table while an earlier statement of its transaction keeps everybody out of one.
-        if (scans(piece) && !other.neutral && !scans(other)) base = std::max(base, other.round + 1);
-        if (other.statement == piece.statement) {
-          if (piece.step > other.step) base = std::max(base, other.round + 1);
-          if (piece.step == other.step) base = std::max(base, other.round);
-          continue;
-        }
-        const bool apart = why_in_order(other.footprint, piece.footprint).empty();
-        if (!apart) base = std::max(base, other.outside ? other.round + 1 : other.round);
-      }
-      piece.round = base;
-    }
-    for (std::size_t i = pieces_.size(); i-- > 0;) create_with_first_use(i);
+  void group_into_files() {
     for (std::size_t i = 0; i < pieces_.size(); ++i) {
       const Piece& piece = pieces_[i];
       if (piece.setting) continue;
@@ -603,26 +613,6 @@ class Splitter {
       file.part.stage = file.stage;
       file.part.no_transaction = file.outside;
     }
-  }
-
-  // A new table comes in the transaction of the first that is done to it: apart, it would be one that may be in use.
-  void create_with_first_use(std::size_t index) {
-    Piece& made = pieces_[index];
-    const Action& action = made.meaning.actions.front();
-    if (made.outside || action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return;
-    std::optional<std::size_t> first;
-    for (std::size_t i = index + 1; i < pieces_.size(); ++i) {
-      const Piece& later = pieces_[i];
-      if (later.setting || later.stage != made.stage || (first && later.round >= *first)) continue;
-      if (!why_in_order(made.footprint, later.footprint).empty()) first = later.round;
-    }
-    made.round = std::max(made.round, first.value_or(0));
-  }
-
-  [[nodiscard]] bool scans(const Piece& piece) const {
-    return judged_[piece.statement].actions.front().use == Use::kInUse &&  // a new table has no rows to read
-           std::ranges::find(piece.meaning.actions, ActionKind::kValidateConstraint, &Action::kind) !=
-               piece.meaning.actions.end();
   }
 
   // A unique index that old code keeps for what its migration does beside it (it adds the column, or drops a stricter
@@ -814,7 +804,7 @@ class Splitter {
 
   const Migration& migration_;
   const Schema& directory_;
-  Schema schema_;  // what is known of the tables
+  const Schema& schema_;  // what is known of the tables before the migration
   SplitOptions options_;
   Half up_;
   std::vector<Meaning> effects_;  // by which stages are told; of PostgreSQL the meanings themselves

@@ -26,6 +26,7 @@ struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
   bool organize = false;        // only sort the statements into halves; rewrite none
   bool bridge_renames = false;  // both names work until the post-deploy half; else a rename is refused
+  bool allow_triggers = false;  // a backfill may fire the UPDATE triggers that the table is known to have
   bool drop_defaults = false;   // the code holds the defaults of new NOT NULL columns: drop them afterwards
   // The stage of what cannot be told (a backfill, UNIQUE, a DO block); the file's own marker counts as well.
   std::optional<Stage> unclear;

@@ -13,6 +13,6 @@ syzygy_library(syzygy_migration_rules ignore.cpp linter.cpp locks.cpp own_words.
   rename_table.cpp rename_view.cpp replaced.cpp revoke.cpp rewrite_type.cpp row_security.cpp serial_column.cpp
   serial_key.cpp set_access_method.cpp set_logged.cpp set_not_null.cpp set_not_null_scan.cpp set_tablespace.cpp
   stage_ambiguous.cpp timestamp_without_zone.cpp transaction_control.cpp truncate.cpp unique_scan.cpp
-  unnamed_constraint.cpp unreadable.cpp unused_ignore.cpp update_everything.cpp vacuum_full.cpp validate_at_once.cpp
+  unnamed_constraint.cpp unreadable.cpp unused_ignore.cpp unverified_swap.cpp update_everything.cpp vacuum_full.cpp validate_at_once.cpp
   varchar_limit.cpp volatile_default.cpp work_under_lock.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage)

@@ -79,6 +79,7 @@ extern const Rule kDroppedData;
 extern const Rule kNoWayBack;
 extern const Rule kOverwrittenData;
 extern const Rule kTruncate;
+extern const Rule kUnverifiedSwap;
 extern const Rule kCharColumn;
 extern const Rule kIntKey;
 extern const Rule kJsonColumn;

@@ -4,6 +4,7 @@
 
 #include "base/shown.h"
 #include "migration/sql/clauses.h"
+#include "migration/sql/lexer.h"
 #include "migration/sql/meanings.h"
 #include "migration/sql/readers.h"
 
@@ -51,6 +52,13 @@ std::vector<const Action*> in_order(const Meaning& meaning) {
 
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action) {
   return Clauses(dialect, statement).begin_of(action);
+}
+
+bool is_setting(Dialect dialect, std::string_view statement, const Meaning& meaning) {
+  Lexer lexer(dialect, statement);
+  const auto word = lexer.next_visible();
+  return word && (word->is("SET") || word->is("RESET") ||
+                  (word->is("SELECT") && meaning.actions.back().kind == ActionKind::kSession));  // set_config()
 }
 
 bool is_of_catalogue(const ObjectName& relation) {

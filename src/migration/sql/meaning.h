@@ -180,6 +180,9 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
 // object of a DROP; 0 where it is the whole statement.
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action);
 
+// SET, RESET or SELECT set_config(): it holds for the statements that follow.
+bool is_setting(Dialect dialect, std::string_view statement, const Meaning& meaning);
+
 // pg_class, information_schema.columns ...
 bool is_of_catalogue(const ObjectName& relation);
 

@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "migration/sql/generated/validation.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/newer_syntax.h"
 #include "migration/sql/postgres/families.h"
@@ -34,7 +35,19 @@ const std::unordered_map<std::string_view, Reader>& readers() {
   return kReaders;
 }
 
+// The block also holds a DROP CONSTRAINT, which runs only on failure. Reading its body would lose the constraint.
+Meaning read_as_statements(const Validation& validation, int depth) {
+  Meaning meaning = read_nested(validation.add(), depth + 1);
+  meaning.actions.push_back(read_nested(validation.validate(), depth + 1).actions.front());
+  meaning.alters_table = false;
+  refused_in_transaction(meaning, "a DO block that commits or rolls back");
+  return meaning;
+}
+
 Meaning read_tree(const JsonValue& tree, std::string_view statement, int depth) {
+  if (const auto validation = tree.contains("DoStmt") ? read_validation(statement) : std::nullopt) {
+    return read_as_statements(*validation, depth);
+  }
   Meaning meaning;
   read_statement(tree, meaning);
   look_into_body(tree, statement, meaning, depth);

@@ -11,8 +11,8 @@ add_custom_target(ledger_sql DEPENDS ${LEDGER_SQL})
 add_dependencies(generated ledger_sql)
 
 syzygy_library(syzygy_migration_target
-  adopt.cpp apply.cpp backfill.cpp claim.cpp compare.cpp ddl_guard.cpp foreign.cpp guarded_target.cpp ledger.cpp lock_wait.cpp outside.cpp pacing.cpp postgres_advice.cpp
-  postgres_connect.cpp postgres_doctor.cpp postgres_driver.cpp postgres_estimate.cpp postgres_locks.cpp postgres_session.cpp postgres_watch.cpp repeat.cpp sqlite_driver.cpp table_locks.cpp target.cpp
+  adopt.cpp apply.cpp backfill.cpp claim.cpp compare.cpp ddl_guard.cpp foreign.cpp guarded_target.cpp ledger.cpp legacy_swap.cpp lock_wait.cpp outside.cpp pacing.cpp postgres_advice.cpp
+  postgres_connect.cpp postgres_doctor.cpp postgres_driver.cpp postgres_estimate.cpp postgres_locks.cpp postgres_session.cpp postgres_watch.cpp repeat.cpp sqlite_driver.cpp table_locks.cpp target.cpp validation.cpp
   foreign/atlas.cpp foreign/by_row.cpp foreign/dbmate.cpp foreign/flyway.cpp foreign/golang_migrate.cpp foreign/goose.cpp foreign/prisma.cpp foreign/refinery.cpp
   foreign/sqlx.cpp foreign/tern.cpp foreign/tools.cpp ${LEDGER_SQL})
 target_link_libraries(syzygy_migration_target PUBLIC syzygy_base syzygy_address syzygy_migration_source syzygy_migration_sql

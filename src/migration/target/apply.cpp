@@ -293,11 +293,25 @@ Sql<void> GuardedTarget::write_end(const RunInfo& run, const Step& step, const A
 
 ApplyResult GuardedTarget::apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
                                       const OnProgress& progress, std::stop_token stop) {
-  if (step.step.atomic) return apply_atomic(run, step, options, progress, stop);
-  const bool alone = step.statements.size() == 1 && db_->locks_queue();
-  const auto backfill = alone ? read_backfill(step.statements.front().text) : std::nullopt;
-  return backfill ? apply_backfill(run, step, *backfill, options, progress, stop)
-                  : apply_outside(run, step, options, progress, stop);
+  if (!step.step.atomic && db_->locks_queue()) {
+    std::vector<std::size_t> work;  // the statements that are not settings
+    bool only_timeouts = true;      // of those that are: a backfill sets its own, and can apply no others
+    for (std::size_t i = 0; i < step.statements.size(); ++i) {
+      if (!is_setting(step, i)) {
+        work.push_back(i);
+      } else if (!step.meanings[i].actions.back().note.ends_with("_timeout")) {
+        only_timeouts = false;
+      }
+    }
+    const std::string_view only = work.size() == 1 ? step.statements[work.front()].text : std::string_view();
+    if (const auto backfill = only_timeouts ? read_backfill(only) : std::nullopt) {
+      return apply_backfill(run, step, work.front(), *backfill, options, progress, stop);
+    }
+    if (const auto validation = read_validation(only)) {
+      return apply_validation({run, step, work.front(), progress, stop}, *validation, options);
+    }
+  }
+  return apply_with_verified_swaps(run, step, options, progress, stop);
 }
 
 ApplyResult GuardedTarget::apply_atomic(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,

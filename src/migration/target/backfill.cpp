@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/sha256.h"
+#include "base/shown.h"
+#include "migration/sql/generated/pattern.h"
 #include "migration/target/guarded_target.h"
 
 namespace syzygy::migration {
@@ -18,6 +20,7 @@ constexpr std::string_view kGoesOn = "a backfill that was stopped; the next run 
 constexpr std::uint64_t kPagesMin = 16;  // fewer would cost more than they fill
 constexpr Duration kBatchAim{8};         // its rows are locked for so long
 constexpr Duration kRowWait{20};         // for a row of somebody else's, while those of this batch are locked
+constexpr std::string_view kSerializationFailure = "40001";
 constexpr int kRowsMoved = 1'000;
 constexpr int kSearchesMax = 100;  // for rows that were moved behind its back
 
@@ -45,6 +48,46 @@ Sql<Lies> look_how_it_lies(Driver& db, const std::string& table) {
   return Lies{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
+// What a backfill does to the table besides filling it, and what it belongs to.
+struct SideEffects {
+  std::string triggers;  // of the application, that it fires
+  bool rows_hidden = false;
+  std::string bridge_removal;  // SQL that removes the helper column and its triggers; empty if it has none
+};
+
+Sql<SideEffects> read_side_effects(Driver& db, const Backfill& backfill) {
+  const auto assignment = match_sql(backfill.set, "{column} = {value}");
+  const std::string column = assignment ? assignment->at("column") : backfill.set;
+  auto rows = db.query(
+      R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
+    filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled in ('O', 'A')),
+  pg_catalog.row_security_active($1::pg_catalog.regclass),
+  pg_catalog.min(tgfoid::pg_catalog.regprocedure::text)
+    filter (where tgname ~ '^~?syzygy_' and pg_catalog.strpos(prosrc, 'NEW.' || $2 || ' :=') > 0)
+from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
+where not tgisinternal and tgrelid in
+  (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)))",
+      {backfill.table, column});
+  if (!rows) return std::unexpected(rows.error());
+  const Row& row = rows->front();
+  SideEffects effects{row[0], row[1] == "t", {}};
+  if (!row[2].empty()) {
+    effects.bridge_removal =
+        "DROP FUNCTION " + row[2] + " CASCADE; ALTER TABLE " + backfill.table + " DROP COLUMN " + column + ";";
+  }
+  return effects;
+}
+
+void warn_about(const SideEffects& effects, const Backfill& backfill, const OnProgress& progress) {
+  const auto warn = [&](const std::string& text) {
+    tell(progress, {.kind = Progress::Kind::kNotice,
+                    .text = shown("warning: the backfill of " + backfill.table + " " + text),
+                    .blocker = std::nullopt});
+  };
+  if (!effects.triggers.empty()) warn("fires these triggers for every row: " + effects.triggers);
+  if (effects.rows_hidden) warn("skips the rows that row-level security hides from this role");
+}
+
 std::string pages_of(const Lies& lies, std::uint64_t from, std::uint64_t end) {
   const std::string first = std::to_string(from);
   if (lies.finds_pages) {
@@ -69,17 +112,18 @@ std::uint64_t first_page_left(const BegunStep& mark, const Backfill& backfill, c
 
 }  // namespace
 
-ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep& step, const Backfill& backfill,
-                                          const ApplyOptions& options, const OnProgress& progress,
-                                          const std::stop_token& stop) {
+ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep& step, std::size_t index,
+                                          const Backfill& backfill, const ApplyOptions& options,
+                                          const OnProgress& progress, const std::stop_token& stop) {
   const auto ours = [](SqlError error) {
     return std::unexpected(Refused{std::move(error), std::nullopt, "the history"});
   };
-  const auto theirs = [](SqlError error) { return std::unexpected(Refused{std::move(error), 0, ""}); };
+  const auto theirs = [index](SqlError error) { return std::unexpected(Refused{std::move(error), index, ""}); };
   const auto started = Steady::now();
   const std::string fills = "UPDATE " + backfill.table + " SET " + backfill.set + " WHERE ";
   const std::string what = "filling " + one_shown_line(backfill.table + ": " + backfill.set);
   Lies lies;
+  SideEffects effects;
   std::uint64_t page = 0;
   auto ended = in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
                               {"target_begun_before_commit", "target_begun_after_commit"}, progress, stop,
@@ -90,6 +134,9 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
                                 auto found = look_how_it_lies(*db_, backfill.table);
                                 if (!found) return theirs(found.error());
                                 lies = std::move(*found);
+                                auto seen = read_side_effects(*db_, backfill);
+                                if (!seen) return theirs(seen.error());
+                                effects = std::move(*seen);
                                 auto before = ledger_.begun(step.step.id);
                                 if (!before) return ours(before.error());
                                 const bool same_way = *before && (*before)->direction == step.step.direction;
@@ -105,6 +152,7 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
                                 return Ended{};
                               });
   if (ended) return std::move(*ended);
+  warn_about(effects, backfill, progress);
   if (page > 0) {
     tell(progress, {.kind = Progress::Kind::kNotice,
                     .text = "goes on at page " + std::to_string(page) + " of " + std::to_string(lies.pages) +
@@ -141,15 +189,27 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
       auto done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, lies));
       if (!done) return ours(done.error());
       const auto began = Steady::now();
-      if (done = db_->run(sql, waits_of(what, progress, stop)); !done) return theirs(done.error());
+      if (done = db_->run(sql, waits_of(what, progress, stop)); !done) {
+        // The application moved a row to another partition while the batch waited for it: retry, as for a lock.
+        if (done.error().state == kSerializationFailure) done.error().kind = SqlError::Kind::kLockTimeout;
+        return theirs(done.error());
+      }
       // Without the way to the server and back, which is no shorter for a smaller batch.
       worked = std::max(Duration{0}, since(began) - std::chrono::duration_cast<Duration>(began - asked));
       if (then) done = then();
       if (!done) return ours(done.error());
       return Ended{};
     };
-    return in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
-                          {"target_batch_before_commit", "target_batch_after_commit"}, progress, stop, body, &waiting);
+    Ended stopped =
+        in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
+                       {"target_batch_before_commit", "target_batch_after_commit"}, progress, stop, body, &waiting);
+    auto* const failed = stopped ? std::get_if<StepFailed>(&*stopped) : nullptr;
+    if (failed != nullptr && !effects.bridge_removal.empty()) {
+      failed->message += "\nA helper column and its trigger remain on " + backfill.table +
+                         ". To abandon the change, replace the remaining files of this split with:\n" +
+                         effects.bridge_removal;
+    }
+    return stopped;
   };
 
   const std::uint64_t pages_min = std::min(kPagesMin, backfill.pages);
@@ -171,7 +231,7 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
       static_cast<void>(pause(std::max(Duration{1}, std::min(worked, kBatchAim) / 2), stop));
     }
     auto found = look_how_it_lies(*db_, backfill.table);
-    if (!found) return result_of({std::move(found.error()), 0, ""}, step, Left::kGoesOn);
+    if (!found) return result_of({std::move(found.error()), index, ""}, step, Left::kGoesOn);
     if (found->as == lies.as) break;
     lies = std::move(*found);  // somebody has written it anew meanwhile: what was not filled may stand anywhere
     page = 0;
@@ -197,13 +257,19 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
     if (auto stopped = batch(whole, options_.lock_timeout, {})) return std::move(*stopped);
   }
 
-  const Duration took = since(started);
-  ended = in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
-                         {"target_history_before_commit", "target_history_after_commit"}, progress, {},
-                         [&](int) -> std::expected<Ended, Refused> {
-                           if (auto done = write_end(run, step.step, options, took); !done) return ours(done.error());
-                           return Ended{};
-                         });
+  return record_applied(run, step, options, since(started), progress);
+}
+
+ApplyResult GuardedTarget::record_applied(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
+                                          Duration took, const OnProgress& progress) {
+  const Body record = [&](int) -> std::expected<Ended, Refused> {
+    if (auto done = write_end(run, step.step, options, took); !done) {
+      return std::unexpected(Refused{done.error(), std::nullopt, "the history"});
+    }
+    return Ended{};
+  };
+  auto ended = in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
+                              {"target_history_before_commit", "target_history_after_commit"}, progress, {}, record);
   if (ended) return std::move(*ended);
   return Applied{took, options.last};
 }

@@ -1,8 +1,9 @@
 // guarded_target.h - the protocol's rules for a target database, written once for every kind of database (driver.h).
 //
 // Reading and preparing are in guarded_target.cpp, taking the fence in claim.cpp, running steps under it in apply.cpp,
-// those outside a transaction in outside.cpp, backfills in backfill.cpp, adopting and accepting in adopt.cpp, the guard
-// of DDL in ddl_guard.cpp. Thread rules and failures as in target.h.
+// those outside a transaction in outside.cpp, backfills in backfill.cpp, validations in validation.cpp and
+// legacy_swap.cpp, adopting and accepting in adopt.cpp, the guard of DDL in ddl_guard.cpp. Thread rules and failures as
+// in target.h.
 #pragma once
 
 #include <functional>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/validation.h"
 #include "migration/target/driver.h"
 #include "migration/target/ledger.h"
 #include "migration/target/pacing.h"
@@ -208,8 +210,34 @@ class GuardedTarget final : public Target {
   // ---- backfill.cpp
   // In transactions that the fence's row guards, each with the place that it has reached: whoever has the claim goes on
   // there.
-  ApplyResult apply_backfill(const RunInfo& run, const PlannedStep& step, const Backfill& backfill,
+  ApplyResult apply_backfill(const RunInfo& run, const PlannedStep& step, std::size_t index, const Backfill& backfill,
                              const ApplyOptions& options, const OnProgress& progress, const std::stop_token& stop);
+
+  // Records a step whose work is already committed.
+  ApplyResult record_applied(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options, Duration took,
+                             const OnProgress& progress);
+
+  // ---- validation.cpp
+  // SQL of ours that runs on behalf of the step's statement `index`, under the settings that precede that statement.
+  struct StatementContext {
+    const RunInfo& run;
+    const PlannedStep& step;
+    std::size_t index;
+    const OnProgress& progress;
+    const std::stop_token& stop;
+  };
+  Sql<void> run_settings(const PlannedStep& step, std::size_t end);
+  // In one transaction. The last statement takes the strongest lock.
+  Ended run_on_behalf(const StatementContext& context, const std::vector<std::string>& statements, Left left);
+  // Nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
+  Ended validate(const StatementContext& context, const Validation& validation);
+  ApplyResult apply_validation(const StatementContext& context, const Validation& validation,
+                               const ApplyOptions& options);
+
+  // ---- legacy_swap.cpp
+  // Runs the step as written, after verifying any unverified column swaps in it.
+  ApplyResult apply_with_verified_swaps(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
+                                        const OnProgress& progress, const std::stop_token& stop);
 
   // For a statement, or a COMMIT: stopped by `stop`, and told while it waits.
   Driver::RunOptions waits_of(const std::string& what, const OnProgress& progress, const std::stop_token& stop);

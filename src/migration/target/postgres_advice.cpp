@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "migration/rules/words.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -195,6 +197,14 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning
   if (atomic && (error.state == "2D000" || error.state == "25001")) {
     return "It cannot run in the transaction that a step has. Let this one run without: write -- syzygy:no-transaction "
            "into the file.";
+  }
+  const Action& action = meaning.actions.front();
+  const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
+  if (violated && action.kind == ActionKind::kValidateConstraint && action.object.kind == ObjectKind::kTable) {
+    return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
+           "abandon "
+           "it, replace this statement with:\n  ALTER TABLE " +
+           sql_name(action.object) + " DROP CONSTRAINT " + sql_name(action.part) + ";";
   }
   if (error.kind != SqlError::Kind::kRights) return "";
   return run_by_administrator(StatementRights(db).lacking(meaning.actions));

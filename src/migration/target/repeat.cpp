@@ -105,6 +105,11 @@ bool is_for_session(const PlannedStep& step, std::size_t index) {
                                              });
 }
 
+bool is_setting(const PlannedStep& step, std::size_t index) {
+  return index < step.meanings.size() &&
+         syzygy::is_setting(Dialect::kPostgres, step.statements[index].text, step.meanings[index]);
+}
+
 std::string reached_statements(const PlannedStep& step, std::size_t done) {
   for (std::size_t i = 0; i < done; ++i) {
     const bool lost = i >= step.meanings.size() || any_action(step, i, [](const Action& action) {

@@ -35,5 +35,7 @@ std::string reached_statements(const PlannedStep& step, std::size_t done);
 std::size_t first_left(const PlannedStep& step, std::string_view reached);
 // SET and its like: a new session needs it again.
 bool is_for_session(const PlannedStep& step, std::size_t index);
+// SET, RESET or set_config(): it affects later statements, and repeating it does no harm.
+bool is_setting(const PlannedStep& step, std::size_t index);
 
 }  // namespace syzygy::migration

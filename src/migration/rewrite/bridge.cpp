@@ -1,0 +1,110 @@
+#include "migration/rewrite/bridge.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/shown.h"
+#include "migration/rewrite/conversion.h"
+#include "migration/rules/words.h"
+#include "migration/source/formats.h"
+
+namespace syzygy {
+
+std::string Bridge::install() const {
+  // The function runs in the application's sessions, whose search_path may not find the types that it names.
+  std::string sql = fmt::format(R"(ALTER TABLE {} ADD COLUMN {} {};
+CREATE OR REPLACE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $syzygy_function$
+#variable_conflict use_column
+BEGIN
+{}  RETURN NEW;
+END
+$syzygy_function$)",
+                                table, column, type, function, body);
+  // ALWAYS: sessions with session_replication_role = replica skip ordinary triggers.
+  const auto add_trigger = [&](std::string_view name, std::string_view event, std::string_view argument) {
+    sql += fmt::format(R"(;
+CREATE TRIGGER {0} BEFORE {1} ON {2} FOR EACH ROW EXECUTE FUNCTION {3}({4});
+ALTER TABLE {2} ENABLE ALWAYS TRIGGER {0})",
+                       name, event, table, function, argument);
+  };
+  if (!first_trigger.empty()) add_trigger(first_trigger, first_event, "'first'");
+  add_trigger(last_trigger, "INSERT OR UPDATE", "");
+  return sql;
+}
+
+std::string Bridge::drop_triggers() const {
+  std::string sql;
+  for (const std::string& trigger : {first_trigger, last_trigger}) {
+    if (!trigger.empty()) sql += "DROP TRIGGER " + trigger + " ON " + table + ";\n";
+  }
+  return sql + "DROP FUNCTION " + function + "()";
+}
+
+std::string Bridge::remove() const { return drop_triggers() + ";\nALTER TABLE " + table + " DROP COLUMN " + column; }
+
+Validation Bridge::verification(std::string_view also) const {
+  const std::string update = fmt::format("UPDATE {} SET {} WHERE NOT ({});", table, backfill, condition);
+  return {.table = table,
+          .name = constraint,
+          .check = "(" + condition + (also.empty() ? "" : " AND ") + std::string(also) + ")",
+          .hint = fmt::format(
+              "No data was lost: column {0} and trigger function {1} remain, and the application can still write. "
+              "{3}Correct any values that the migration rejects, run the following, then rerun the migration.\n"
+              "{4}\n"
+              "To abandon the change, replace the remaining files of this split with:\n"
+              "DROP FUNCTION {1}() CASCADE; ALTER TABLE {2} DROP COLUMN {0};",
+              column, function, table, caveat, repair.empty() ? update : repair)};
+}
+
+std::string rename_repair(std::string_view table, std::string_view original, std::string_view copy) {
+  return fmt::format("UPDATE {0} SET {1} = coalesce({1}, {2}), {2} = coalesce({1}, {2}) WHERE NOT ({3});", table,
+                     original, copy, same_value(copy, original));
+}
+
+std::string rename_caveat(std::string_view original, std::string_view copy) {
+  return fmt::format(
+      "Review the rows that differ first: the statement keeps the value of {0} unless it is NULL, which discards what "
+      "new code may have written to {1} only. ",
+      original, copy);
+}
+
+std::string type_sql(std::string_view spelled) {
+  const ObjectName type = type_named(spelled);
+  if (type.name == "serial" || type.name == "serial4") return "int4";
+  if (type.name == "bigserial" || type.name == "serial8") return "int8";
+  if (type.name == "smallserial" || type.name == "serial2") return "int2";
+  if (type.name.starts_with("interval ")) return std::string(spelled);
+  const std::string_view modifiers = spelled.substr(std::min(spelled.find_first_of("[("), spelled.size()));
+  return (type.name == "char" ? "\"char\"" : sql_name(type)) + std::string(modifiers);
+}
+
+std::string over_new_row(std::string_view expression, std::string_view table) {
+  return fmt::format("(SELECT {} FROM (SELECT NEW.*) AS {})", expression, table);
+}
+
+std::string copy_privileges(std::string_view source, std::string_view object) {
+  return fmt::format(R"(  FOR given IN
+    SELECT acl.privilege_type AS privilege, {} AS object,
+        CASE WHEN acl.grantee = 0 THEN 'PUBLIC' ELSE acl.grantee::regrole::text END AS grantee,
+        CASE WHEN acl.is_grantable THEN ' WITH GRANT OPTION' ELSE '' END AS grant_option
+      FROM {}
+  LOOP
+    EXECUTE format('GRANT %s %s TO %s%s', given.privilege, given.object, given.grantee, given.grant_option);
+  END LOOP;
+)",
+                     object, source);
+}
+
+std::string guarded_block(std::string_view guard, std::string_view statements) {
+  return fmt::format("DO $syzygy$\nDECLARE\n  problem text;\n  given record;\nBEGIN\n{}\n{};\nEND\n$syzygy$", guard,
+                     statements);
+}
+
+std::string as_comment(std::string_view text) {
+  std::string comment;
+  for (const Line& line : lines_of(text)) comment += "-- " + shown(line.text) + "\n";
+  return comment;
+}
+
+}  // namespace syzygy

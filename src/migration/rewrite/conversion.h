@@ -1,0 +1,37 @@
+// conversion.h - expressions that compute one column of a row from the others.
+//
+// A trigger evaluates such an expression in the application's sessions and at other times than the original statement
+// would. That gives the same result only if the expression depends on nothing but the row. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "migration/schema/schema.h"
+
+namespace syzygy {
+
+struct Conversion {
+  // Why the result may depend on more than the row, as in "depends on the session's TimeZone"; empty if it does not.
+  std::string problem;
+  bool varies = false;  // it reads the clock or calls a volatile function, so two evaluations differ
+  bool has_subquery = false;
+  std::vector<std::string> columns;    // that it reads
+  std::vector<std::string> untyped;    // those among them whose type is not known
+  std::vector<std::string> functions;  // user-defined ones; only the database can confirm that they are IMMUTABLE
+};
+
+// Analyses assigning `expression`, over a row of `table`, to a column of `type` (spelled as in Action::type). Whatever
+// is not known to be safe is a problem.
+Conversion analyze_conversion(const Schema& schema, const ObjectName& table, std::string_view expression,
+                              std::string_view type);
+
+// Conditions that hold where a copy is correct. They compare text, because json and other types have no equality
+// operator, and they are never NULL.
+std::string same_value(std::string_view copy, std::string_view value);
+// An explicit cast to varchar(n) truncates silently, so same_value() alone would accept a truncated copy. Assignment
+// may still drop trailing spaces.
+std::string not_truncated(std::string_view copy, std::string_view source, bool array);
+
+}  // namespace syzygy

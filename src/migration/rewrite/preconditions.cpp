@@ -1,0 +1,225 @@
+#include "migration/rewrite/preconditions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "migration/rewrite/deparse.h"
+
+namespace syzygy {
+namespace {
+
+using Recipe = Preconditions::Recipe;
+
+std::vector<const KnownTable*> table_and_partitions(const Schema& schema, const ObjectName& name) {
+  std::vector<const KnownTable*> parts;
+  if (const KnownTable* table = schema.find_table(name)) parts.push_back(table);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    for (const KnownTable* partition : schema.partitions_of(parts[i]->name)) {
+      if (std::ranges::find(parts, partition) == parts.end()) parts.push_back(partition);
+    }
+  }
+  return parts;
+}
+
+// What keeps new code from writing an existing column through a copy of it.
+std::string unsupported_use(const KnownTable& table, const std::string& column) {
+  if (std::ranges::count(table.placed_by, column) > 0) return "the column is part of the partition key";
+  for (const auto& [name, columns] : table.update_triggers) {
+    if (std::ranges::count(columns, column) > 0) return "trigger " + name + " fires on UPDATE OF the column";
+  }
+  return {};
+}
+
+// What would be dropped together with the column.
+std::string known_dependent(const Schema& schema, const KnownTable& table, const std::string& column) {
+  if (const auto* names = look_up(table.on_column, column); names != nullptr && !names->empty()) {
+    return "constraint " + *names->begin() + " depends on the column";
+  }
+  const KnownTable::Indexes* indexes = look_up(table.indexed, column);
+  if (indexes == nullptr) return {};
+  for (const std::string& key : indexes->keys) {
+    const KnownIndex* index = schema.index({ObjectKind::kIndex, table.name.schema, key.substr(key.find('\n') + 1)});
+    if (index == nullptr) continue;
+    for (const auto* columns : {&index->columns, &index->computed_from, &index->included}) {
+      if (std::ranges::count(*columns, column) > 0) return "index " + index->name.name + " depends on the column";
+    }
+  }
+  return indexes->all > 0 || indexes->computed > 0 ? "an index depends on the column" : "";
+}
+
+std::string text_array(const std::vector<std::string>& values) {
+  std::string items;
+  for (const std::string& value : values) items += (items.empty() ? "" : ", ") + as_sql_text(value);
+  return "ARRAY[" + items + "]::text[]";
+}
+
+// Each query selects a description of what it finds. They see the relations of with_column_sql().
+using Queries = std::vector<std::string>;
+
+constexpr const char* kInheritance =
+    R"(SELECT format('table %s is a foreign table or uses inheritance', id::regclass) FROM part JOIN pg_class ON oid = id
+      WHERE relkind NOT IN ('r', 'p') OR (id <> {table}::regclass AND NOT relispartition))";
+constexpr const char* kRowSecurity =
+    R"(SELECT 'row-level security would hide rows from the backfill' WHERE row_security_active({table}::regclass))";
+constexpr const char* kRules =
+    R"(SELECT format('rule %I rewrites UPDATE', rulename) FROM pg_rewrite WHERE ev_class = {table}::regclass AND ev_type = '2')";
+constexpr const char* kFiredTriggers =
+    R"(SELECT format('the backfill would fire trigger %I', tgname) FROM pg_trigger JOIN part ON tgrelid = id
+      WHERE NOT tgisinternal AND tgenabled <> 'D' AND tgtype & 16 <> 0 AND tgattr::text = ''
+        AND tgname !~ '^[!~]syzygy_' AND tgname::text <> ALL ({names}))";
+constexpr const char* kTriggerOrder =
+    R"(SELECT format('trigger %I would not fire between the triggers that copy the column', tgname) FROM pg_trigger JOIN part ON tgrelid = id
+      WHERE tgtype & 3 = 3 AND tgname !~ '^[!~]syzygy_' AND ascii(tgname) NOT BETWEEN ascii('"') AND ascii('}}'))";
+constexpr const char* kUnsupportedColumn =
+    R"(SELECT 'the column is generated or inherited' FROM col WHERE attgenerated <> '' OR (attrelid = {table}::regclass AND attinhcount > 0))";
+constexpr const char* kPartitionKey =
+    R"(SELECT 'the column is part of the partition key' FROM col JOIN pg_depend ON objid = attrelid AND objsubid = attnum
+      WHERE classid = 'pg_class'::regclass AND deptype = 'i')";
+constexpr const char* kColumnTriggers =
+    R"(SELECT format('trigger %I fires on UPDATE OF the column', tgname) FROM col JOIN pg_trigger ON tgrelid = attrelid
+      WHERE attnum = ANY (tgattr))";
+constexpr const char* kDependents =
+    R"(SELECT {description} || ' depends on the column and would be lost with it'
+      FROM col JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum
+      WHERE NOT EXISTS (SELECT FROM pg_attrdef WHERE classid = 'pg_attrdef'::regclass AND oid = objid AND adnum = attnum)
+        AND NOT EXISTS (SELECT FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid
+          AND (contype = 'n' OR conname = {own})))";
+constexpr const char* kForeignGrantor =
+    R"(SELECT format('role %s granted a privilege on the column', grantor::regrole)
+      FROM col JOIN pg_class ON oid = attrelid, aclexplode(attacl) WHERE grantor <> relowner)";
+constexpr const char* kNotNull =
+    R"(SELECT format('the column is NOT NULL in %s, which split did not know', attrelid::regclass) FROM col WHERE attnotnull)";
+constexpr const char* kNullable =
+    R"(SELECT format('the column is nullable in %s, which split did not know', attrelid::regclass) FROM col WHERE NOT attnotnull)";
+constexpr const char* kGeneratedSource =
+    R"(SELECT format('a trigger cannot read generated column %I', attname) FROM pg_attribute
+      WHERE attrelid = {table}::regclass AND attname::text = ANY ({names}) AND attgenerated <> '')";
+constexpr const char* kSessionType =
+    R"(SELECT format('converting column %I may depend on the session', attname) FROM pg_attribute
+      JOIN pg_type AS own ON own.oid = atttypid JOIN pg_type AS inner_type ON inner_type.oid IN (own.oid, own.typelem, own.typbasetype)
+      WHERE attrelid = {table}::regclass AND attname::text = ANY ({names})
+        AND (inner_type.typcategory IN ('D', 'T', 'R') OR inner_type.typname IN ('float4', 'float8', 'bytea', 'money')))";
+constexpr const char* kMutableFunction =
+    R"(SELECT format('function %I is not IMMUTABLE', proname) FROM pg_proc WHERE proname::text = ANY ({names}) AND provolatile <> 'i')";
+constexpr const char* kUnverified = R"(SELECT 'its values have not been verified by the previous migration'
+      WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = {table}::regclass AND conname = {own} AND convalidated))";
+
+std::string raise_on_first(const Preconditions& preconditions, const std::string& column, const Queries& queries,
+                           const std::string& summary, const std::string& hint) {
+  return fmt::format(R"(  {}
+  SELECT reason INTO problem FROM (
+    {}
+  ) AS problems (reason) LIMIT 1;
+  IF problem IS NOT NULL THEN
+    RAISE EXCEPTION '%: %', {}, problem
+      USING HINT = {};
+  END IF;
+)",
+                     with_column_sql(preconditions.table_sql, column), fmt::join(queries, "\n    UNION ALL "),
+                     as_sql_text(summary), as_sql_text(hint));
+}
+
+std::string dependents_query(const Preconditions& preconditions, const std::string& own_constraint) {
+  // Calling pg_describe_object() makes a file opaque to the planner, so later migrations could not run ahead of it.
+  // The last file of a type change is opaque in any case; that of a rename need not be.
+  constexpr const char* kWithoutFunction = R"(coalesce(
+        (SELECT 'index ' || relname FROM pg_class WHERE classid = 'pg_class'::regclass AND oid = objid),
+        (SELECT 'constraint ' || conname FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid),
+        (SELECT 'view ' || ev_class::regclass FROM pg_rewrite WHERE classid = 'pg_rewrite'::regclass AND oid = objid),
+        format('object %s in %s', objid, classid::regclass)))";
+  const char* description =
+      preconditions.recipe == Recipe::kConvert ? "pg_describe_object(classid, objid, objsubid)" : kWithoutFunction;
+  return fmt::format(fmt::runtime(kDependents), fmt::arg("description", description),
+                     fmt::arg("own", as_sql_text(own_constraint)));
+}
+
+}  // namespace
+
+std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions) {
+  const std::vector<const KnownTable*> parts = table_and_partitions(schema, preconditions.table);
+  if (parts.empty()) return {};
+  const KnownTable& table = *parts.front();
+  if (table.row_security && table.forces_row_security) return "the table has forced row-level security";
+  for (const ObjectName& child : table.children) {
+    if (schema.exists(child)) return describe(child) + " inherits from the table";
+  }
+  for (const std::string& source : preconditions.conversion.columns) {
+    const KnownColumn* known = table.column(source);
+    if (known != nullptr && known->generated) return "column " + source + " is generated";
+  }
+  if (preconditions.recipe != Recipe::kRename && preconditions.recipe != Recipe::kConvert) return {};
+
+  const bool converts = preconditions.recipe == Recipe::kConvert;
+  const KnownColumn* column = table.column(preconditions.column);
+  if (column != nullptr && column->generated) return "the column is generated";
+  for (const KnownTable* part : parts) {
+    std::string found = unsupported_use(*part, preconditions.column);
+    if (found.empty() && converts) found = known_dependent(schema, *part, preconditions.column);
+    if (!found.empty()) return found;
+  }
+  return converts && column != nullptr && column->owns_sequence ? "the column owns a sequence" : "";
+}
+
+std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table) {
+  std::set<std::string> names;
+  for (const KnownTable* part : table_and_partitions(schema, table)) {
+    for (const auto& [name, columns] : part->update_triggers) {
+      const bool ours = name.starts_with("!syzygy_") || name.starts_with("~syzygy_");
+      if (columns.empty() && !ours) names.insert(name);
+    }
+  }
+  return {names.begin(), names.end()};
+}
+
+std::string with_column_sql(const std::string& table_sql, const std::string& column) {
+  return fmt::format(
+      R"(WITH RECURSIVE part (id) AS (SELECT {}::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN part ON inhparent = id),
+    col AS (SELECT pg_attribute.* FROM pg_attribute JOIN part ON attrelid = id WHERE attname = {}))",
+      as_sql_text(table_sql), as_sql_text(column));
+}
+
+std::string guard_sql(const Preconditions& preconditions, const std::vector<std::string>& accepted_triggers) {
+  Queries queries;
+  const auto add = [&](const char* query, const std::vector<std::string>& names = {}) {
+    queries.push_back(fmt::format(fmt::runtime(query), fmt::arg("table", as_sql_text(preconditions.table_sql)),
+                                  fmt::arg("names", text_array(names))));
+  };
+  const Recipe recipe = preconditions.recipe;
+  const Conversion& conversion = preconditions.conversion;
+  for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
+  add(kFiredTriggers, accepted_triggers);
+  if (recipe != Recipe::kDefault) add(kTriggerOrder);
+  if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
+    for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);
+  }
+  if (recipe == Recipe::kConvert) {
+    queries.push_back(dependents_query(preconditions, ""));
+    add(kForeignGrantor);
+    if (!preconditions.not_null) add(kNotNull);
+  }
+  if (!conversion.columns.empty()) add(kGeneratedSource, conversion.columns);
+  if (!conversion.untyped.empty()) add(kSessionType, conversion.untyped);
+  if (!conversion.functions.empty()) add(kMutableFunction, conversion.functions);
+  return raise_on_first(preconditions, preconditions.column, queries,
+                        "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql,
+                        "Remove the cause and rerun this migration, or restore the original file and run syzygy split "
+                        "on it with --database.");
+}
+
+std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,
+                           const std::string& constraint) {
+  Queries queries{fmt::format(fmt::runtime(kUnverified), fmt::arg("table", as_sql_text(preconditions.table_sql)),
+                              fmt::arg("own", as_sql_text(constraint))),
+                  dependents_query(preconditions, constraint)};
+  if (preconditions.recipe == Recipe::kConvert) {
+    queries.emplace_back(kForeignGrantor);
+    queries.emplace_back(preconditions.not_null ? kNullable : kNotNull);
+  }
+  return raise_on_first(preconditions, dropped, queries,
+                        "cannot drop column " + dropped + " of " + preconditions.table_sql,
+                        "Both columns are intact. Remove the cause and rerun this migration.");
+}
+
+}  // namespace syzygy

@@ -1,0 +1,49 @@
+// preconditions.h - the tables on which the recipes with a backfill are known to preserve the data.
+//
+// Each condition is checked twice. `split` checks what the migrations (or --database) reveal and refuses. A guard in
+// the generated SQL checks the live table, which may differ, before it changes anything. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/conversion.h"
+#include "migration/schema/schema.h"
+
+namespace syzygy {
+
+struct Preconditions {
+  enum class Recipe : std::uint8_t {
+    kDefault,  // a new column is filled with its default; no trigger
+    kDerive,   // a new column is computed from others
+    kRename,
+    kConvert,
+  };
+
+  Recipe recipe = Recipe::kDefault;
+  ObjectName table;
+  std::string table_sql;
+  std::string column;
+  Conversion conversion = {};  // of kDerive and kConvert
+  bool not_null = false;       // of kConvert: the column is expected to be NOT NULL
+};
+
+// The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
+std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions);
+
+// The known triggers of the table and its partitions that every UPDATE fires, sorted.
+std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);
+
+// PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().
+std::string guard_sql(const Preconditions& preconditions, const std::vector<std::string>& accepted_triggers);
+
+// PL/pgSQL statements that raise an error unless `constraint` is validated and nothing else would be lost with the
+// column `dropped`. For guarded_block().
+std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,
+                           const std::string& constraint);
+
+// A WITH clause that defines part (id), the table and its partitions, and col, their pg_attribute rows for `column`.
+std::string with_column_sql(const std::string& table_sql, const std::string& column);
+
+}  // namespace syzygy

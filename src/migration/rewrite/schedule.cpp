@@ -1,0 +1,270 @@
+#include "migration/rewrite/schedule.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+namespace syzygy {
+namespace {
+
+bool must_precede(const Piece& earlier, const Piece& later) {
+  return !why_in_order(earlier.footprint, later.footprint).empty();
+}
+
+// COMMENT, ALTER CONSTRAINT, SET STORAGE and the like do not say which part of a table they need, so they follow
+// everything that the migration has done to that table.
+bool annotates(const Piece& piece, const Piece& earlier) {
+  const bool is_annotation = std::ranges::all_of(
+      piece.meaning.actions, [](const Action& action) { return action.kind == ActionKind::kAlterOther; });
+  if (!piece.neutral || !is_annotation) return false;
+  return std::ranges::any_of(piece.meaning.names, [&](const ObjectName& name) {
+    return is_relation(name.kind) && std::ranges::any_of(earlier.meaning.actions, [&](const Action& action) {
+             const bool its_index = name.kind == ObjectKind::kIndex && action.part == name.name;
+             return its_index || same_object(action.object, name) || same_object(action.on, name);
+           });
+  });
+}
+
+bool does_to(const Piece& piece, ActionKind kind, const Action& subject) {
+  return std::ranges::any_of(piece.meaning.actions, [&](const Action& action) {
+    return action.kind == kind && action.part == subject.part && same_object(action.object, subject.object);
+  });
+}
+
+bool changes_rows(const Piece& piece) {
+  return std::ranges::any_of(piece.meaning.actions, [](const Action& action) {
+    return action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
+           action.kind == ActionKind::kDelete || action.kind == ActionKind::kTruncate;
+  });
+}
+
+bool is_key(const Action& action) {
+  return action.constraint == ConstraintKind::kUnique || action.constraint == ConstraintKind::kPrimaryKey;
+}
+
+// Constraints can be added in any order, unless the earlier one is a key or the later one a primary key.
+bool commute(const Piece& earlier, const Piece& later) {
+  const auto restricts = [](const Action& action) {
+    return action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
+  };
+  return std::ranges::all_of(earlier.meaning.actions,
+                             [&](const Action& action) {
+                               return !is_key(action) &&
+                                      (restricts(action) || action.kind == ActionKind::kValidateConstraint);
+                             }) &&
+         std::ranges::all_of(later.meaning.actions, [&](const Action& action) {
+           return restricts(action) && action.constraint != ConstraintKind::kPrimaryKey;
+         });
+}
+
+// A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
+bool may_bind_to_dropped_index(const std::vector<Piece>& pieces, const Action& drop, const Piece& later,
+                               const Schema& before) {
+  const KnownIndex* index = drop.kind == ActionKind::kDrop ? before.index(drop.object) : nullptr;
+  if (index == nullptr || !index->unique) return false;
+  const auto references = [&](const Action& action) { return same_object(action.other, index->table); };
+  const auto replaces = [&](const Action& action) {
+    return is_key(action) && same_object(action.on.name.empty() ? action.object : action.on, index->table) &&
+           std::ranges::is_permutation(action.columns, index->columns);
+  };
+  return std::ranges::any_of(later.meaning.actions,
+                             [&](const Action& action) {
+                               return references(action) || std::ranges::any_of(action.parts, references);
+                             }) &&
+         std::ranges::any_of(pieces,
+                             [&](const Piece& piece) { return std::ranges::any_of(piece.meaning.actions, replaces); });
+}
+
+// A default has its column's type, so it changes when the converted column is swapped in.
+void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
+  for (const Piece& swap : pieces) {
+    if (!swap.swaps) continue;
+    const Action& column = swap.meaning.actions.front();
+    for (Piece& piece : pieces) {
+      const bool drops = does_to(piece, ActionKind::kDropDefault, column);
+      if (!drops && (&piece < &swap || !does_to(piece, ActionKind::kSetDefault, column))) continue;
+      if (piece.meaning.actions.size() > 1) continue;
+      piece.stage = Stage::kPostDeploy;
+      piece.neutral = false;
+      piece.delayed = &piece < &swap;
+    }
+  }
+}
+
+// The table should have the old constraint until it has the new one, and the name is free only after the DROP.
+void keep_drops_with_replacements(std::vector<Piece>& pieces) {
+  for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
+    const Action& dropped = drop->meaning.actions.front();
+    if (dropped.kind != ActionKind::kDropConstraint || drop->meaning.actions.size() > 1) continue;
+    const auto add = std::find_if(drop + 1, pieces.end(), [&](const Piece& piece) {
+      return does_to(piece, ActionKind::kAddConstraint, dropped);
+    });
+    if (add == pieces.end()) continue;
+    drop->delayed = true;
+    if (!drop->neutral && drop->stage == Stage::kPostDeploy && add->principal) add->stage = Stage::kPostDeploy;
+    if (!drop->neutral || add->neutral) continue;
+    const bool needed_before = std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
+      return !piece.neutral && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
+    });
+    drop->stage = needed_before ? Stage::kPreDeploy : add->stage;
+    drop->neutral = false;
+  }
+}
+
+// A statement that has no stage (COMMENT, ANALYZE) goes with the last one before it that it belongs together with;
+// where there is none (a table that is gone afterwards and keeps what others need), with those behind it. What is
+// created anew goes with the DROP before it.
+void place_neutral(std::vector<Piece>& pieces) {
+  const auto is_of = [&](Stage stage) {
+    return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral && one.stage == stage; });
+  };
+  if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // there is only one stage to go with
+    const Stage only = is_of(Stage::kPreDeploy) ? Stage::kPreDeploy : Stage::kPostDeploy;
+    for (Piece& piece : pieces) piece.stage = only;
+    return;
+  }
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    if (!pieces[i].neutral || pieces[i].setting) continue;
+    bool needed_before = false;
+    bool needed_after = false;
+    for (std::size_t j = i + 1; j < pieces.size(); ++j) {
+      const Piece& later = pieces[j];
+      if (later.neutral) continue;
+      bool& needed = later.stage == Stage::kPostDeploy ? needed_after : needed_before;
+      needed = needed || !why_in_order(pieces[i].footprint, later.footprint).empty();
+    }
+    if (needed_after && !needed_before) pieces[i].stage = Stage::kPostDeploy;
+    if (const Piece* dropped = made_room_for(pieces, i)) {
+      pieces[i].stage = dropped->stage;
+      continue;
+    }
+    if (std::ranges::any_of(std::span(pieces).first(i), [&](const Piece& earlier) {
+          return earlier.stage == Stage::kPostDeploy && annotates(pieces[i], earlier);
+        })) {
+      pieces[i].stage = Stage::kPostDeploy;
+      continue;
+    }
+    for (std::size_t j = i; j-- > 0;) {
+      if (pieces[j].setting) continue;
+      const Piece& mine = pieces[i];
+      const Piece& other = pieces[j];
+      if (mine.command == other.command || !other.principal) continue;
+      const std::string why = why_in_order(other.footprint, mine.footprint);
+      if (why.empty()) continue;
+      pieces[i].stage = pieces[j].stage;
+      break;
+    }
+  }
+}
+
+// A new table comes in the transaction of the first that is done to it: apart, it would be one that may be in use.
+void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
+  Piece& made = pieces[index];
+  const Action& action = made.meaning.actions.front();
+  if (made.outside || action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return;
+  std::optional<std::size_t> first;
+  for (std::size_t i = index + 1; i < pieces.size(); ++i) {
+    const Piece& later = pieces[i];
+    if (later.setting || later.stage != made.stage || (first && later.round >= *first)) continue;
+    if (!why_in_order(made.footprint, later.footprint).empty()) first = later.round;
+  }
+  made.round = std::max(made.round, first.value_or(0));
+}
+
+// Moves each delayed piece to just before the first piece of its stage that needs it.
+void move_delayed(std::vector<Piece>& pieces) {
+  for (auto piece = pieces.end(); piece != pieces.begin();) {
+    if (!(--piece)->delayed) continue;
+    const auto user = std::find_if(piece + 1, pieces.end(), [&](const Piece& later) {
+      return later.setting || (later.stage == piece->stage && must_precede(*piece, later));
+    });
+    if (user != pieces.end()) std::rotate(piece, piece + 1, user);
+  }
+}
+
+// The first round in which `piece` may run, as far as the earlier piece is concerned.
+std::size_t round_after(const Piece& earlier, const Piece& piece) {
+  const std::size_t next = earlier.round + 1;
+  // Nothing reads a whole table while an earlier statement of its transaction holds a lock on one.
+  if (piece.scans && !piece.outside && !earlier.neutral && !earlier.scans) return next;
+  if (earlier.command == piece.command) {
+    return piece.step > earlier.step ? next : piece.step == earlier.step ? earlier.round : 0;
+  }
+  // A validation or a unique index must see the rows as the migration has left them so far.
+  const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
+  const bool may_adopt = piece.adopts && earlier.outside;
+  if (!reads_its_rows && !may_adopt && !must_precede(earlier, piece) && !annotates(piece, earlier)) return 0;
+  return earlier.outside && !piece.outside ? next : earlier.round;
+}
+
+}  // namespace
+
+const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
+  for (const Action& made : pieces[index].meaning.actions) {
+    if (made.kind != ActionKind::kCreate && made.kind != ActionKind::kReplace) continue;
+    for (std::size_t i = 0; i < index; ++i) {
+      const bool gone = std::ranges::any_of(pieces[i].meaning.actions, [&](const Action& action) {
+        const bool goes =
+            action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+        return goes && !made.object.name.empty() && same_object(action.object, made.object);
+      });
+      if (gone) return &pieces[i];
+    }
+  }
+  return nullptr;
+}
+
+std::string why_not_after(const std::vector<Piece>& pieces, const Piece& earlier, const Piece& later,
+                          const Schema& before) {
+  const Action& first = earlier.meaning.actions.front();
+  if (may_bind_to_dropped_index(pieces, first, later, before)) {
+    return "the foreign key could come to depend on " + describe(first.object);
+  }
+  if (commute(earlier, later)) return {};
+  // DROP NOT NULL needs only a primary key to be gone.
+  const KnownConstraint* dropped =
+      first.kind == ActionKind::kDropConstraint ? before.constraint(first.object, first.part) : nullptr;
+  if (dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !first.cascade &&
+      earlier.meaning.actions.size() == 1 && later.meaning.actions.size() == 1 &&
+      later.meaning.actions.front().kind == ActionKind::kDropNotNull) {
+    return {};
+  }
+  return why_in_order(earlier.footprint, later.footprint);
+}
+
+bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
+  return std::ranges::none_of(pieces, [&](const Piece& other) {
+    const bool in_between = other.command > repeat.command && other.stage == Stage::kPreDeploy;
+    return std::ranges::any_of(other.meaning.actions, [&](const Action& action) {
+      // nextval() names its sequence in a string, which no footprint shows.
+      const bool needed = action.object.kind == ObjectKind::kSequence || must_precede(repeat, other);
+      return action.temporary || (in_between && takes_away(action) && needed);
+    });
+  });
+}
+
+void assign_stages(std::vector<Piece>& pieces) {
+  keep_defaults_with_swaps(pieces);
+  keep_drops_with_replacements(pieces);
+  place_neutral(pieces);
+}
+
+void assign_rounds(std::vector<Piece>& pieces) {
+  move_delayed(pieces);
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    for (std::size_t j = 0; j < i; ++j) {
+      if (pieces[j].setting || pieces[j].stage != pieces[i].stage) continue;
+      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i]));
+    }
+  }
+  for (std::size_t i = pieces.size(); i-- > 0;) {
+    create_with_first_use(pieces, i);
+    if (!pieces[i].delayed || i + 1 == pieces.size()) continue;
+    const Piece& user = pieces[i + 1];
+    if (user.stage == pieces[i].stage && !user.setting && !user.scans && must_precede(pieces[i], user)) {
+      pieces[i].round = user.round;
+    }
+  }
+}
+
+}  // namespace syzygy

@@ -1,0 +1,231 @@
+// ALTER COLUMN ... TYPE, without rewriting or scanning the table under an exclusive lock.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <ranges>
+#include <utility>
+
+#include "migration/rewrite/deparse.h"
+#include "migration/rewrite/pieces.h"
+#include "migration/rules/words.h"
+#include "migration/sql/readers.h"
+
+namespace syzygy {
+namespace {
+
+// PL/pgSQL that gives the copy what ALTER COLUMN ... TYPE keeps of a column, in the table and in each partition.
+std::string copy_attributes(const std::string& table, const std::string& column, const std::string& copy) {
+  const std::string with_column = with_column_sql(table, column);
+  return fmt::format(R"(  FOR given IN
+    {0}
+    SELECT format('ALTER TABLE ONLY %s ALTER COLUMN %I SET %s', attrelid::regclass, {1}, setting) AS statement
+      FROM col LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
+        unnest(ARRAY['DEFAULT ' || pg_get_expr(adbin, adrelid), 'STATISTICS ' || nullif(attstattarget, -1),
+          '(' || array_to_string(attoptions, ', ') || ')']) AS setting
+      WHERE setting IS NOT NULL
+    UNION ALL SELECT format('COMMENT ON COLUMN %s.%I IS %L', attrelid::regclass, {1}, col_description(attrelid, attnum))
+      FROM col WHERE col_description(attrelid, attnum) IS NOT NULL
+    -- PostgreSQL 18 gives NOT NULL a name, which the old column must release first.
+    UNION ALL SELECT format('ALTER TABLE %s DROP CONSTRAINT %2$I, ADD CONSTRAINT %2$I NOT NULL %3$I', attrelid::regclass, conname, {1})
+      FROM col JOIN pg_constraint ON conrelid = attrelid AND conkey = ARRAY[attnum]
+      WHERE contype = 'n' AND attrelid = {2}::regclass
+  LOOP
+    EXECUTE given.statement;
+  END LOOP;
+)",
+                     with_column, as_sql_text(copy), as_sql_text(table)) +
+         copy_privileges("(" + with_column + " TABLE col) AS col, aclexplode(attacl) AS acl",
+                         "format('(%I) ON %s', " + as_sql_text(copy) + ", attrelid::regclass)");
+}
+
+bool has_length_limit(std::string_view type) {
+  const std::string name = type_named(type).name;
+  return type.contains('(') && (name == "varchar" || name == "bpchar" || name == "bit" || name == "varbit");
+}
+
+}  // namespace
+
+// The CHECK as the migrations before this one wrote it, and as the schema has it still.
+std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) const {
+  const KnownConstraint* known = directory_.constraint(action.object, constraint);
+  if (known == nullptr || known->check.empty()) return std::nullopt;
+  const std::function<bool(const Action&)> has_it = [&](const Action& one) {
+    return one.check == known->check || std::ranges::any_of(one.parts, has_it);
+  };
+  for (const Migration& migration : options_.earlier | std::views::reverse) {
+    const auto statements = statements_of(options_.dialect, migration.up);
+    if (!statements) continue;
+    for (const Statement& statement : *statements) {
+      if (std::ranges::none_of(read_meaning(options_.dialect, statement.text).actions, has_it)) continue;
+      for (const std::string& text : checks_of(statement.text)) {
+        if (has_it(read_meaning(options_.dialect, "ALTER TABLE t ADD " + text).actions.front())) return text;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// The rows stay as they are, and may have to be read all the same.
+Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, const JudgedAction& judged,
+                                                        TypeWork work) {
+  const KnownColumn* known = schema_.column(action.object, action.part);
+  const TypeChange change = type_change(schema_, known->type, action.type);
+  const bool told = judged.judgement.verdict != Verdict::kAmbiguous;
+  const std::string changes = "changes the type of " + described(action);
+  if (work == TypeWork::kNone) {
+    if (told || !change.alike || command_count(statement_) > 1) return std::nullopt;
+    Piece same;  // only the catalogue knows the old type: the file has to say the stage
+    same.stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
+    same.needs_marker = true;
+    return Pieces{std::move(same)};
+  }
+  if (work == TypeWork::kPartitions) {
+    return refuse(
+        "SPLIT_REFUSED",
+        changes +
+            ", for which PostgreSQL reads its partitions while everything waits. Recipe: drop the indexes and CHECKs "
+            "on it in a migration before it, and make them again behind it, partition by partition");
+  }
+  if (work != TypeWork::kChecks) {
+    return refuse("SPLIT_REFUSED",
+                  changes +
+                      ", for which PostgreSQL builds its indexes anew while everything waits. Recipe: drop them in a "
+                      "migration before it (DROP INDEX CONCURRENTLY), and build them again in one behind it (CREATE "
+                      "INDEX CONCURRENTLY)");
+  }
+  std::optional<Stage> stage = options_.unclear;
+  if (told) stage = is_pre(judged) ? Stage::kPreDeploy : Stage::kPostDeploy;
+  if (!told && change.alike) stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
+  if (!stage) {
+    return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, statement_, 60) + "\" " +
+                                            judged.judgement.why +
+                                            ". Say its stage: --stage pre_deploy or --stage post_deploy");
+  }
+  auto changed = as_written(*stage, action);
+  if (!changed) return not_taken_apart();
+  // Added again in the same transaction, a CHECK holds for whatever is written at any time; what was there has kept it.
+  const std::string table = "ALTER TABLE " + table_of(action);
+  const bool later = *stage == Stage::kPreDeploy && options_.stages.new_constraint == Stage::kPostDeploy;
+  Pieces pieces;
+  Pieces added;
+  Pieces validated;
+  Action on_it;
+  on_it.object = action.object;
+  on_it.columns = {action.part};
+  for (const KnownConstraint* check : schema_.lived_with(on_it)) {
+    if (schema_.constraint(action.object, check->name) != check) continue;  // it is gone already
+    if (check->kind != ConstraintKind::kCheck || !check->valid) continue;
+    const std::string name = sql_name(check->name);
+    const auto written = written_check(action, check->name);
+    if (!written) {
+      return refuse(
+          "SPLIT_REFUSED",
+          changes + ", for which PostgreSQL checks " + check->name +
+              " for every row again while everything waits, and what that says is not known from the "
+              "migrations before it. Recipe: in one migration drop it, change the type, and add it again with "
+              "NOT VALID; then VALIDATE CONSTRAINT in a migration of its own");
+    }
+    pieces.push_back(piece(*stage, 0, table + " DROP CONSTRAINT " + name));
+    added.push_back(piece(*stage, 0, table + " ADD CONSTRAINT " + name + " " + *written + " NOT VALID"));
+    validated.push_back(
+        piece(later ? Stage::kPostDeploy : *stage, later ? 0 : 1, table + " VALIDATE CONSTRAINT " + name));
+  }
+  if (pieces.empty()) return std::nullopt;  // new here, and so validated behind it
+  pieces.push_back(std::move(*changed));
+  std::ranges::move(added, std::back_inserter(pieces));
+  std::ranges::move(validated, std::back_inserter(pieces));
+  return pieces;
+}
+
+Rewriter::Treated Rewriter::change_type(const Action& action, const JudgedAction& judged) {
+  const KnownColumn* known = schema_.column(action.object, action.part);
+  const TypeWork work = type_work(schema_, action, utc_);
+  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, judged, work);
+  const auto type = type_of(statement_, action.position);
+  if (!type) return not_taken_apart();
+  const std::string changes = "changes the type of " + described(action);
+  const std::string column = sql_name(action.part);
+  const std::string value = using_of(statement_, action).value_or(column);
+  const Preconditions preconditions{.recipe = Preconditions::Recipe::kConvert,
+                                    .table = action.object,
+                                    .table_sql = table_of(action),
+                                    .column = action.part,
+                                    .conversion = analyze_conversion(schema_, action.object, value, action.type),
+                                    .not_null = known != nullptr && known->not_null};
+  auto guard = guard_for(preconditions, changes,
+                         "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit "
+                         "during a maintenance window. For a key, add a new column, fill it, build a unique index "
+                         "CONCURRENTLY, and switch to it with ADD PRIMARY KEY USING INDEX");
+  if (!guard) return std::unexpected(guard.error());
+  if (!preconditions.conversion.problem.empty()) {
+    return refuse(
+        "SPLIT_REFUSED",
+        changes + ", and the conversion " + preconditions.conversion.problem +
+            ". A trigger would evaluate it in the application's sessions and could get other values. Write "
+            "a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or "
+            "to_date()" +
+            (known == nullptr ? "; if it already does, pass --database so that the column's type is known" : ""));
+  }
+  if (schema_.is_constrained_domain(action.type)) return refuse_domain(changes, action.type);
+
+  const std::string copy = made_name({action.part, "syzygy_new"});
+  Bridge bridge = bridge_for(action, action.part, copy, type->name + type->collation);
+  // Old code must not fail on a value that does not convert. Verification finds the row, and the migration stops.
+  bridge.body = fmt::format(R"(  BEGIN
+    NEW.{0} := {1};
+  EXCEPTION WHEN OTHERS THEN
+    NEW.{0} := NULL;
+  END;
+)",
+                            bridge.column, over_new_row(value, sql_name(action.object.name)));
+  bridge.backfill = bridge.column + " = " + value;
+  bridge.condition = same_value(bridge.column, "(" + value + ")::" + type->name);
+  if (const std::string stored = schema_.stored_as(action.type); has_length_limit(stored)) {
+    bridge.condition += " AND " + not_truncated(bridge.column, value, stored.ends_with("[]"));
+  }
+  // Proving a later SET NOT NULL now saves a scan, and a NULL then stops the migration before the column is converted.
+  const auto sets_not_null = [&](const Action& other) {
+    return other.kind == ActionKind::kSetNotNull && other.part == action.part;
+  };
+  const bool rows_change = any_later(action.object, [](const Action& later) {
+    return later.kind == ActionKind::kUpdate || later.kind == ActionKind::kDelete;
+  });
+  const bool not_null = preconditions.not_null || std::ranges::any_of(meaning_->actions, sets_not_null) ||
+                        (!rows_change && any_later(action.object, sets_not_null));
+  if (not_null) swapped_not_null_.insert(apart_key(action.object, action.part));
+  const Validation verification = bridge.verification(not_null ? bridge.column + " IS NOT NULL" : "");
+
+  const std::string alter = "ALTER TABLE " + bridge.table;
+  std::string swap = bridge.drop_triggers() + ";\n" + copy_attributes(bridge.table, action.part, copy);
+  if (not_null && !preconditions.not_null) {
+    // SET NOT NULL would name the constraint after the copy.
+    const std::string name = sql_name(servers_name({action.object.name, action.part, "not_null"}));
+    swap += "  IF current_setting('server_version_num')::int >= 180000 THEN\n    EXECUTE format('%s', " +
+            as_sql_text(alter + " ADD CONSTRAINT " + name + " NOT NULL " + bridge.column) + ");\n  END IF;\n";
+  }
+  if (not_null) swap += alter + " ALTER COLUMN " + bridge.column + " SET NOT NULL;\n";
+  swap += alter + " DROP CONSTRAINT " + bridge.constraint + ";\n" + alter + " DROP COLUMN " + column + ";\n" + alter +
+          " RENAME COLUMN " + bridge.column + " TO " + column;
+  swap =
+      guarded_block(drop_guard_sql(preconditions, action.part, constraint_name(action, action.part, "verify")), swap);
+
+  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, std::move(swap));
+  Piece& last = pieces.back();
+  last.swaps = true;
+  last.acts_as = meaning_of(action);
+  // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
+  // values that do not convert, and a later one may change the other columns that USING reads.
+  Action reads;
+  reads.kind = ActionKind::kSelect;
+  reads.object = action.object;
+  reads.note = kReadsInBody;
+  reads.columns = preconditions.conversion.columns;
+  if (reads.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
+  pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
+  notes_.push_back(place_ + ": " + described(action) +
+                   " becomes the last column of the table, and keeps its old type until the post-deploy migrations");
+  return pieces;
+}
+
+}  // namespace syzygy

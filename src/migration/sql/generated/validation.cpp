@@ -1,0 +1,55 @@
+#include "migration/sql/generated/validation.h"
+
+#include <fmt/format.h>
+
+#include "migration/sql/generated/pattern.h"
+
+namespace syzygy {
+namespace {
+
+constexpr std::string_view kValidationBody = R"(
+DECLARE
+  failure text;
+BEGIN
+  SET LOCAL client_min_messages = warning;
+  ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {name};
+  ALTER TABLE {table} ADD CONSTRAINT {name} CHECK {check} NOT VALID;
+  COMMIT;
+  BEGIN
+    ALTER TABLE {table} VALIDATE CONSTRAINT {name};
+  EXCEPTION WHEN OTHERS OR query_canceled THEN
+    failure := SQLERRM;
+  END;
+  IF failure IS NOT NULL THEN
+    -- Left in place, the constraint would reject updates of the rows that violate it.
+    ALTER TABLE {table} DROP CONSTRAINT {name};
+    COMMIT;
+    RAISE EXCEPTION '%', failure USING HINT = {hint};
+  END IF;
+END
+)";
+
+}  // namespace
+
+std::string Validation::add() const {
+  return "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK " + check + " NOT VALID";
+}
+std::string Validation::validate() const { return "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + name; }
+std::string Validation::drop() const { return "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + name; }
+
+std::string validation_sql(const Validation& validation) {
+  return "DO $syzygy$" +
+         fmt::format(kValidationBody, fmt::arg("table", validation.table), fmt::arg("name", validation.name),
+                     fmt::arg("check", validation.check),
+                     fmt::arg("hint", "$syzygy_hint$" + validation.hint + "$syzygy_hint$")) +
+         "$syzygy$";
+}
+
+std::optional<Validation> read_validation(std::string_view statement) {
+  const auto found = match_do_block(statement, kValidationBody);
+  const auto hint = found ? literal_value(found->at("hint")) : std::nullopt;
+  if (!hint) return std::nullopt;
+  return Validation{found->at("table"), found->at("name"), found->at("check"), *hint};
+}
+
+}  // namespace syzygy

@@ -1,0 +1,33 @@
+// validation.h - the generated block that adds a CHECK and validates it without scanning under an exclusive lock.
+//
+// A CHECK that is NOT VALID rejects every UPDATE of a row that violates it, so the block drops the constraint again if
+// validation fails. It can be rerun. Other tools run the block as written; `migrate` recognises it and runs each
+// statement behind the fence. Users store this form in their repositories: add a new form, never change it. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace syzygy {
+
+struct Validation {
+  std::string table;  // as SQL spells it, with ONLY where that applies
+  std::string name;   // as SQL spells it; a name of ours, since an existing constraint of that name is replaced
+  std::string check;  // what follows CHECK: "(total > 0) NO INHERIT"
+  std::string hint;   // what the operator should do if rows violate it
+
+  [[nodiscard]] std::string add() const;
+  [[nodiscard]] std::string validate() const;
+  [[nodiscard]] std::string drop() const;
+
+  friend bool operator==(const Validation&, const Validation&) = default;
+};
+
+// A DO block that must run outside a transaction.
+std::string validation_sql(const Validation& validation);
+
+// Nullopt if the statement is anything else.
+std::optional<Validation> read_validation(std::string_view statement);
+
+}  // namespace syzygy

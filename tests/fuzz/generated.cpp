@@ -1,0 +1,36 @@
+// The readers of SQL that split generates, and the analysis of the expressions in it.
+#include <string_view>
+
+#include "migration/rewrite/backfill.h"
+#include "migration/rewrite/conversion.h"
+#include "migration/sql/generated/legacy_swap.h"
+#include "migration/sql/generated/pattern.h"
+#include "migration/sql/generated/validation.h"
+#include "target.h"
+
+namespace syzygy::fuzz {
+namespace {
+
+SYZYGY_FUZZ_TARGET(generated_sql) {
+  if (const auto captures = match_sql(input, "{left} = {right}")) {
+    for (const auto& [name, text] : *captures)
+      require(!text.empty() && input.contains(text), "a capture is input text");
+  }
+  if (const auto backfill = read_backfill(input)) {
+    require(backfill->pages > 0, "a backfill makes progress");
+    require(input.contains(backfill->set) && input.contains(backfill->where), "a backfill runs the file's own SQL");
+  }
+  if (const auto validation = read_validation(input)) {
+    require(input.contains(validation->check), "a validation checks the file's own condition");
+  }
+  if (const auto statements = split_statements(Dialect::kPostgres, input, "")) {
+    const auto swap = read_legacy_swap(*statements, 0);
+    require(!swap || (input.contains(swap->original) && input.contains(swap->copy)), "a swap names the file's columns");
+  }
+  const Conversion conversion = analyze_conversion(Schema(), {}, input, "text");
+  require(!(conversion.varies || conversion.has_subquery) || !conversion.problem.empty(),
+          "a conversion that depends on more than the row is refused");
+}
+
+}  // namespace
+}  // namespace syzygy::fuzz

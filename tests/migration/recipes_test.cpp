@@ -1,0 +1,326 @@
+// What split accepts and refuses, and in which order it writes the pieces. tests/e2e/split_oracle runs the results.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "migration/rewrite/conversion.h"
+#include "migration/rewrite/split.h"
+#include "migration/schema/replay.h"
+
+namespace syzygy {
+namespace {
+
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+Schema schema_after(const std::string& sql) {
+  Schema schema;
+  replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, sql, ""), schema);
+  return schema;
+}
+
+// Each file, after its stage; or the error.
+std::vector<std::string> files_of(const std::string& before, const std::string& change, SplitOptions options = {}) {
+  Migration migration;
+  migration.up.text = change;
+  options.bridge_renames = true;
+  const auto split = split_migration(migration, schema_after(before), options);
+  if (!split) return {split.error().reason + " " + split.error().message};
+  std::vector<std::string> files;
+  files.reserve(split->parts.size());
+  for (const SplitPart& part : split->parts) files.push_back(std::string(to_string(part.stage)) + " " + part.up);
+  return files;
+}
+
+auto pre_deploy(const std::string& text) { return AllOf(StartsWith("pre_deploy "), HasSubstr(text)); }
+auto post_deploy(const std::string& text) { return AllOf(StartsWith("post_deploy "), HasSubstr(text)); }
+auto refusal(const std::string& text) { return ElementsAre(AllOf(StartsWith("SPLIT_"), HasSubstr(text))); }
+
+TEST(Conversions, MayDependOnlyOnTheRow) {
+  const Schema schema = schema_after(
+      "CREATE DOMAIN moment AS timestamptz; CREATE FUNCTION steady(int) RETURNS int IMMUTABLE RETURN 1;"
+      "CREATE TABLE t (i int, s text, j jsonb, d date, l timestamp, z moment, f float8, m money, zs timestamptz[])");
+  struct Case {
+    const char *expression, *type, *problem;
+  };
+  for (const auto& [expression, type, problem] : std::vector<Case>{
+           {"i", "int8", ""},
+           {"coalesce(s::int, 0) + length(s)", "int4", ""},
+           {"s::text::mood", "mood", ""},
+           {"l AT TIME ZONE 'UTC'", "timestamptz", ""},
+           {"(z AT TIME ZONE 'UTC')::date", "date", ""},
+           {"to_timestamp(i / 1000)", "timestamptz", ""},
+           {"to_date(s, 'YYYY-MM-DD')", "date", ""},
+           {"extract(epoch FROM z)", "int8", ""},
+           {"coalesce(z, '2020-01-01 00:00+00')", "timestamptz", ""},
+           {"CASE WHEN i > 0 THEN d ELSE '2020-01-01' END", "timestamp", ""},
+           {"steady(i)", "int4", ""},
+           {"l", "moment", "TimeZone"},
+           {"zs", "text[]", "TimeZone"},
+           {"z + interval '1 day'", "timestamptz", "TimeZone"},
+           {"coalesce(z, '2020-01-01')", "timestamptz", "TimeZone"},
+           {"to_jsonb(z)", "jsonb", "TimeZone"},
+           {"d AT TIME ZONE 'UTC'", "timestamp", "timezone()"},
+           {"extract(day FROM z)", "int4", "extract()"},
+           {"s::date", "date", "DateStyle"},
+           {"(j ->> 'a')::timestamp", "timestamp", "DateStyle"},
+           {"'x' || d", "text", "DateStyle"},
+           {"f", "text", "output format"},
+           {"m::numeric", "numeric", "settings"},
+           {"i + random()", "float8", "volatile"},
+           {"coalesce(d, current_date)", "date", "clock"},
+           {"unknown(i)", "int4", "IMMUTABLE"},
+           {"to_jsonb(t)", "jsonb", "whole row"},
+           {"(SELECT 1)", "int4", "subquery"},
+       }) {
+    const std::string found = analyze_conversion(schema, {ObjectKind::kTable, "", "t"}, expression, type).problem;
+    EXPECT_TRUE(*problem == '\0' ? found.empty() : found.contains(problem)) << expression << ": " << found;
+  }
+}
+
+constexpr const char* kWiden = "ALTER TABLE t ALTER v TYPE bigint";
+constexpr const char* kRename = "ALTER TABLE t RENAME v TO w";
+constexpr const char* kVolatileDefault = "ALTER TABLE t ADD u uuid DEFAULT gen_random_uuid()";
+constexpr const char* kDerived = "ALTER TABLE t ADD u int; UPDATE t SET u = v; ALTER TABLE t ALTER u SET NOT NULL";
+
+TEST(Recipes, ATypeChangeIsVerifiedBeforeTheSwap) {
+  EXPECT_THAT(files_of("CREATE TABLE t (v text NOT NULL)", "ALTER TABLE t ALTER v TYPE varchar(8) COLLATE \"C\""),
+              ElementsAre(AllOf(pre_deploy("v_syzygy_new varchar(8) COLLATE \"C\""), HasSubstr("ENABLE ALWAYS")),
+                          pre_deploy("SET v_syzygy_new = v\n"),
+                          AllOf(post_deploy("AND v_syzygy_new IS NOT NULL) NOT VALID"), HasSubstr("rtrim((v)::text)")),
+                          AllOf(post_deploy("AND convalidated"), HasSubstr("DROP COLUMN v;"))));
+}
+
+TEST(Recipes, AreRefusedWithTheFeatureThatRulesThemOut) {
+  const std::string table = "CREATE TABLE t (id int, v int);";
+  for (const char* change : {kWiden, kRename, kVolatileDefault, kDerived}) {
+    EXPECT_THAT(files_of(table + "ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY", change),
+                refusal("row-level security"));
+    const std::string child = table + "CREATE TABLE kid () INHERITS (t);";
+    EXPECT_THAT(files_of(child, change), refusal("table kid inherits"));
+    EXPECT_GT(files_of(child + "DROP TABLE kid", change).size(), 1U) << change;
+  }
+  for (const auto& [before, feature] : std::vector<std::pair<std::string, std::string>>{
+           {table + "CREATE INDEX by_v ON t (id) INCLUDE (v)", "index by_v"},
+           {"CREATE TABLE t (v int UNIQUE)", "constraint t_v_key"},
+           {"CREATE TABLE t (v serial)", "sequence"},
+           {"CREATE TABLE t (id int, v int GENERATED ALWAYS AS (id) STORED)", "generated"},
+           {"CREATE TABLE t (v int) PARTITION BY LIST (v)", "partition key"},
+           {"CREATE TABLE t (id int, v int) PARTITION BY LIST (id); CREATE TABLE p PARTITION OF t DEFAULT;"
+            "CREATE INDEX of_p ON p (v)",
+            "index of_p"},
+           {table + "CREATE TRIGGER audit AFTER UPDATE OF v ON t EXECUTE FUNCTION f()", "trigger audit"},
+       }) {
+    EXPECT_THAT(files_of(before, kWiden), refusal(feature));
+  }
+  // The guard runs before the deployment, the drop after it.
+  EXPECT_THAT(files_of(table + "CREATE INDEX by_v ON t (v)", std::string("DROP INDEX by_v;") + kWiden),
+              refusal("index by_v"));
+}
+
+TEST(Recipes, FireUpdateTriggersOnlyWithPermission) {
+  const std::string table =
+      "CREATE TABLE t (id int, v int); CREATE TRIGGER stamp BEFORE UPDATE ON t EXECUTE FUNCTION f();"
+      "CREATE TRIGGER on_insert AFTER INSERT ON t EXECUTE FUNCTION f();"
+      "CREATE TRIGGER on_id AFTER UPDATE OF id ON t EXECUTE FUNCTION f(); ALTER TRIGGER stamp ON t RENAME TO touch;";
+  SplitOptions allowed;
+  allowed.allow_triggers = true;
+  for (const char* change : {kWiden, kRename, kVolatileDefault, kDerived}) {
+    EXPECT_THAT(files_of(table, change), AllOf(refusal("fires trigger touch,"), refusal("--allow-triggers")));
+    EXPECT_THAT(files_of(table, change, allowed).front(), pre_deploy("<> ALL (ARRAY['touch']::text[])"));
+    EXPECT_THAT(files_of(table + "DROP TRIGGER touch ON t", change).front(), pre_deploy("<> ALL (ARRAY[]::text[])"));
+  }
+}
+
+TEST(Recipes, UsingIsCopiedAsWritten) {
+  EXPECT_THAT(files_of("CREATE TABLE t (v timestamptz, w int, x int)",
+                       "ALTER TABLE t ALTER w TYPE int[] USING ARRAY[w, 1], "
+                       "ALTER v TYPE date USING (v AT TIME ZONE 'UTC')::date, DROP x"),
+              AllOf(testing::Contains(pre_deploy("SET w_syzygy_new = ARRAY[w, 1]\n")),
+                    testing::Contains(pre_deploy("SET v_syzygy_new = (v AT TIME ZONE 'UTC')::date\n"))));
+}
+
+TEST(Recipes, TheDefaultChangesTogetherWithTheType) {
+  const auto files =
+      files_of("CREATE TABLE t (v text DEFAULT '1')",
+               "ALTER TABLE t ALTER v SET DEFAULT 2, ALTER v TYPE int USING v::int, ALTER v DROP DEFAULT");
+  ASSERT_EQ(files.size(), 4U) << files.front();
+  EXPECT_THAT(files.back(), AllOf(StartsWith("post_deploy ALTER TABLE t ALTER COLUMN v DROP DEFAULT;\nDO"),
+                                  testing::EndsWith("SET DEFAULT 2;\n")));
+}
+
+TEST(Recipes, AReplacedConstraintIsDroppedInTheTransactionThatReplacesIt) {
+  const std::string table =
+      "CREATE TABLE t (a int CONSTRAINT c CHECK (a > 0), b int CONSTRAINT k UNIQUE, "
+      "d int CONSTRAINT f REFERENCES u ON DELETE CASCADE)";
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD CONSTRAINT c CHECK (a > 5), DROP CONSTRAINT c"),
+              ElementsAre(post_deploy("VALIDATE CONSTRAINT syzygy_t_c_pending"),
+                          post_deploy("DROP CONSTRAINT c;\nALTER TABLE t RENAME CONSTRAINT syzygy_t_c_pending TO c;")));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t DROP CONSTRAINT k, ADD CONSTRAINT k UNIQUE (a, b)"),
+              ElementsAre(post_deploy("CONCURRENTLY syzygy_t_k_pending"),
+                          post_deploy("DROP CONSTRAINT k;\nALTER TABLE t ADD CONSTRAINT k UNIQUE USING INDEX")));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t DROP CONSTRAINT f, ADD CONSTRAINT f FOREIGN KEY (d) REFERENCES u"),
+              ElementsAre(post_deploy("DROP CONSTRAINT f;\nALTER TABLE t ADD CONSTRAINT f"), post_deploy("VALIDATE")));
+}
+
+TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
+  const std::string table = "CREATE TABLE t (a int)";
+  EXPECT_THAT(
+      files_of(table, "ALTER TABLE t ADD b int;UPDATE t SET b = 1;ALTER TABLE t ALTER b SET DEFAULT 2;DROP TABLE u"),
+      ElementsAre(pre_deploy("SET DEFAULT 1"), pre_deploy("UPDATE t SET b = 1"),
+                  AllOf(post_deploy("SET DEFAULT 2"), Not(HasSubstr("DROP DEFAULT")))));
+  const std::string with_default = "ALTER TABLE t ADD b int;ALTER TABLE t ALTER b SET DEFAULT 2;";
+  EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 2;DROP TABLE u"),
+              ElementsAre(pre_deploy("UPDATE"), post_deploy("DROP TABLE")));
+  EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 1;DROP TABLE u"), refusal("column b"));
+}
+
+TEST(Recipes, ACopiedColumnIsDroppedOnlyAfterVerification) {
+  EXPECT_THAT(
+      files_of("CREATE TABLE t (a int)", "ALTER TABLE t ADD b text; UPDATE t SET b = a; ALTER TABLE t DROP a"),
+      ElementsAre(pre_deploy("UPDATE OF b"), pre_deploy("b = a\n"), post_deploy("VALIDATE"),
+                  AllOf(post_deploy("AND convalidated"), testing::EndsWith("$syzygy$;\n ALTER TABLE t DROP a;\n"))));
+}
+
+TEST(Recipes, AnUpdateThatCannotBeKeptCurrentNeedsAStage) {
+  const std::string table = "CREATE TABLE t (id int)";
+  const std::string update = "UPDATE t AS x SET org = u.org FROM u WHERE u.id = x.id OR u.id = 0";
+  const std::string change = "ALTER TABLE t ADD org int;\n" + update + ";\nALTER TABLE t ALTER org SET NOT NULL;\n";
+  const std::string remaining = "FROM u WHERE x.org IS NULL AND (u.id = x.id OR u.id = 0);";
+  EXPECT_THAT(files_of(table, change), refusal("column org of table t"));
+  SplitOptions options;
+  options.unclear = Stage::kPreDeploy;
+  EXPECT_THAT(files_of(table, change, options),
+              ElementsAre(AllOf(pre_deploy("ADD org"), Not(HasSubstr("UPDATE"))), pre_deploy(update),
+                          post_deploy(remaining), post_deploy("VALIDATE"), post_deploy("SET NOT NULL")));
+  options.unclear = Stage::kPostDeploy;
+  EXPECT_THAT(files_of(table, change, options), ElementsAre(pre_deploy("ADD org"), post_deploy(remaining),
+                                                            post_deploy("VALIDATE"), post_deploy("SET NOT NULL")));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD n int DEFAULT 0; UPDATE t SET n = id; DROP TABLE u", options),
+              refusal("would overwrite"));
+}
+
+TEST(Recipes, AStatementThatReadsRowsDoesNotSilentlyMissLaterWrites) {
+  const std::string table = "CREATE TABLE t (a int, s text)";
+  EXPECT_THAT(files_of(table, "CREATE TABLE n (a int); INSERT INTO n SELECT a FROM t; DROP TABLE u"),
+              refusal("would read table t"));
+  EXPECT_THAT(
+      files_of(table, "ALTER TABLE t ADD z int; DO 'BEGIN UPDATE t SET z = a; UPDATE t SET z = 1; END'; DROP TABLE u"),
+      refusal("column z"));
+  // The backfill would meet the values that the UPDATE removes.
+  SplitOptions options;
+  options.unclear = Stage::kPostDeploy;
+  EXPECT_THAT(
+      files_of(table, "UPDATE t SET s = '0' WHERE s = ''; ALTER TABLE t ALTER s TYPE int USING s::int", options),
+      refusal("SPLIT_ORDER"));
+}
+
+TEST(Recipes, AnnotationsFollowWhatTheyDescribe) {
+  SplitOptions options;
+  options.unclear = Stage::kPostDeploy;
+  for (const auto& [change, annotation] : std::vector<std::pair<std::string, std::string>>{
+           {"ADD CONSTRAINT c CHECK (a > 0)", "COMMENT ON CONSTRAINT c ON t IS 'x';"},
+           {"ADD CONSTRAINT c FOREIGN KEY (a) REFERENCES u", "ALTER TABLE t ALTER CONSTRAINT c DEFERRABLE;"},
+           {"ADD CONSTRAINT c UNIQUE (a)", "COMMENT ON INDEX c IS 'x';"},
+           {"ALTER a TYPE bigint", "ALTER TABLE t ALTER a SET STORAGE PLAIN;"},
+       }) {
+    const std::string text = "ALTER TABLE t " + change + ";\nALTER TABLE t ADD z int;\n" + annotation + "\n";
+    EXPECT_THAT(files_of("CREATE TABLE t (a int)", text, options).back(),
+                AllOf(StartsWith("post_deploy"), testing::EndsWith(annotation + "\n")));
+  }
+}
+
+TEST(Recipes, AnUpdateIsRepeatedOnlyIfWhatItUsesRemains) {
+  SplitOptions options;
+  options.unclear = Stage::kPreDeploy;
+  const std::string table = "CREATE TABLE t (a text, n bigint)";
+  const std::string numbered = "CREATE SEQUENCE s; UPDATE t SET n = nextval('s') WHERE n IS NULL;";
+  const std::string required = "ALTER TABLE t ALTER n SET NOT NULL";
+  EXPECT_THAT(files_of(table, numbered + required, options), testing::Contains(post_deploy("nextval")));
+  for (const std::string& change :
+       {numbered + "DROP SEQUENCE s;" + required,
+        std::string(
+            "ALTER TABLE t ADD x text; UPDATE t SET x = a; ALTER TABLE t DROP a; ALTER TABLE t RENAME x TO b")}) {
+    EXPECT_THAT(files_of(table, change, options),
+                AllOf(testing::Contains(pre_deploy("UPDATE t")), Not(testing::Contains(post_deploy("UPDATE t")))));
+  }
+  EXPECT_THAT(
+      files_of(table,
+               "CREATE TEMP TABLE m AS SELECT 1 AS v; ALTER TABLE t ADD x int; UPDATE t SET x = v FROM m; DROP TABLE u",
+               options),
+      refusal("temporary"));
+}
+
+TEST(Recipes, WhatAFillUsesIsDroppedAfterItsLastUse) {
+  const std::string table = "CREATE TABLE t (a int)";
+  const std::string end = "ALTER TABLE t ALTER n SET NOT NULL";
+  EXPECT_THAT(
+      files_of(table,
+               "ALTER TABLE t ADD n int; CREATE SEQUENCE s; UPDATE t SET n = nextval('s'); DROP SEQUENCE s;" + end),
+      refusal("--stage"));
+  EXPECT_THAT(files_of(table,
+                       "CREATE FUNCTION f(int) RETURNS int IMMUTABLE RETURN 1; ALTER TABLE t ADD n int;"
+                       "UPDATE t SET n = f(a); DROP FUNCTION f(int);" +
+                           end)
+                  .back(),
+              AllOf(post_deploy("DROP TRIGGER"), HasSubstr("DROP FUNCTION f(int)")));
+}
+
+TEST(Recipes, IndependentSubcommandsMayChangePlaces) {
+  const std::string table =
+      "CREATE TABLE t (a int CONSTRAINT f REFERENCES r ON DELETE CASCADE, k int PRIMARY KEY, n int NOT NULL)";
+  EXPECT_THAT(files_of(table, "ALTER TABLE t DROP CONSTRAINT f, ALTER n DROP NOT NULL"),
+              ElementsAre(pre_deploy("DROP NOT NULL"), post_deploy("DROP CONSTRAINT f")));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t DROP CONSTRAINT t_pkey, ALTER k DROP NOT NULL"), refusal("subcommand"));
+  EXPECT_THAT(
+      files_of(table,
+               "ALTER TABLE t ADD CHECK ((a IS NULL) <> (b IS NULL)), ADD b int, ADD FOREIGN KEY (b) REFERENCES r")
+          .front(),
+      pre_deploy("ADD COLUMN b int;\nALTER TABLE t ADD CONSTRAINT t_b_fkey"));
+}
+
+TEST(Recipes, IndexesKeepTheOrderThatDecidesWhichOneIsUsed) {
+  EXPECT_THAT(files_of("CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE p PARTITION OF t DEFAULT",
+                       "CREATE INDEX of_p ON p (a); CREATE INDEX of_t ON t (a)"),
+              ElementsAre(pre_deploy("of_p"), pre_deploy("of_t")));
+  SplitOptions options;
+  options.unclear = Stage::kPreDeploy;
+  EXPECT_THAT(
+      files_of("CREATE TABLE s (id int); CREATE UNIQUE INDEX old ON s (id)",
+               "DROP INDEX old; ALTER TABLE s ADD UNIQUE (id); CREATE TABLE t (id int REFERENCES s (id))", options),
+      refusal("depend on index old"));
+}
+
+TEST(Recipes, ABlockCommentWithABlankLineStaysWhole) {
+  const std::string comment = "/*\n  Warnings\n\n  - x\n*/\n";
+  EXPECT_THAT(
+      files_of("CREATE TABLE t (a int)", comment + "ALTER TABLE t DROP a;\nALTER TABLE t ADD b int;\n"),
+      ElementsAre("pre_deploy ALTER TABLE t ADD b int;\n", "post_deploy " + comment + "ALTER TABLE t DROP a;\n"));
+}
+
+TEST(Recipes, IfExistsIsHonoured) {
+  EXPECT_THAT(files_of("", "ALTER TABLE t DROP COLUMN IF EXISTS a"),
+              ElementsAre(pre_deploy("WHEN undefined_column"), post_deploy("DROP COLUMN IF EXISTS a")));
+  EXPECT_THAT(files_of("", "ALTER TABLE IF EXISTS t ALTER a SET NOT NULL"), ElementsAre());
+  EXPECT_THAT(files_of("CREATE TABLE t (a int)", "ALTER TABLE t ADD IF NOT EXISTS a float8 DEFAULT random()"),
+              ElementsAre());
+  // The column may exist after all, and must then not be backfilled.
+  EXPECT_THAT(files_of("", "ALTER TABLE t ADD IF NOT EXISTS a float8 DEFAULT random()").front(),
+              pre_deploy("ADD COLUMN a "));
+}
+
+TEST(Recipes, UnnamedObjectsGetTheServersNames) {
+  const std::string table = "CREATE TABLE t (a int CHECK (a > 0), b int); CREATE INDEX ON t (a)";
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD CHECK (a < 9)").back(), HasSubstr("TO t_a_check1;"));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD FOREIGN KEY (a, b) REFERENCES u").back(), HasSubstr("t_a_b_fkey;"));
+  EXPECT_THAT(files_of(table, "CREATE INDEX ON t (a)").back(), HasSubstr(" t_a_idx1 "));
+}
+
+}  // namespace
+}  // namespace syzygy
