@@ -2,17 +2,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
 #include <utility>
 
 #include "base/name.h"
+#include "base/shell.h"
 #include "base/shown.h"
 #include "client/cli/commands.h"
 #include "client/cli/exit_codes.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/migrations.h"
+#include "migration/rules/linter.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
 
@@ -95,21 +98,49 @@ Result<Listing> as_merged(const Settings& settings, const BranchFiles& files, st
   return listing;
 }
 
-void make_plans(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
+bool is_pending(const Settings& settings, const BranchFiles& files, const Migration& migration) {
+  const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
+  return files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
+}
+
+// Statements that break old code before the deployment and new code after it, so that no choice of stage helps.
+void find_breaking_changes(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
+                           std::vector<Problem>& problems) {
+  static constexpr std::array<std::string_view, 4> kRules = {"add-not-null-column", "drop-not-null-column",
+                                                             "rename-column", "rename-table"};
+  LintOptions options;
+  options.dialect = dialect_of(settings);
+  options.stages = settings.stages;
+  options.assume_required = true;
+  options.fingerprints = false;
+  std::vector<bool> pending;
+  pending.reserve(migrations.size());
+  for (const Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
+  for (const Finding& finding : lint(migrations, pending, options).findings) {
+    if (finding.ignored_because || std::ranges::find(kRules, finding.rule->id) == kRules.end()) continue;
+    problems.push_back(
+        {"NEEDS_SPLIT", finding.file, std::to_string(finding.place.line),
+         shown(fmt::format("{}: {}. Run syzygy split {}{}, or, if no running code is affected, write above the "
+                           "statement: -- syzygy:ignore {} because REASON",
+                           at(finding.file, finding.place), finding.message, for_shell(finding.file),
+                           finding.rule->id.starts_with("rename") ? " --bridge-renames" : "", finding.rule->id))});
+  }
+}
+
+// False if a plan cannot be made.
+bool make_plans(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
                 Verdict& verdict) {
   PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
   std::vector<AppliedStep> applied;
   for (const Migration& migration : migrations) {
-    const std::string name = fs::path(migration.up.path).lexically_relative(settings.dir).string();
-    const bool pending = files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
-    if (!pending) applied.push_back({migration.id, "", std::nullopt});
+    if (!is_pending(settings, files, migration)) applied.push_back({migration.id, "", std::nullopt});
   }
   auto before = make_plan(migrations, applied, request);
   if (!before) {
     verdict.problems.push_back(problem_of(before.error()));
-    return;
+    return false;
   }
   for (const PlannedStep& step : before->steps) {
     verdict.before.push_back(step.file);
@@ -120,12 +151,13 @@ void make_plans(const Settings& settings, const std::vector<Migration>& migratio
   auto after = make_plan(migrations, applied, request);
   if (!after) {
     verdict.problems.push_back(problem_of(after.error()));
-    return;
+    return false;
   }
   for (const PlannedStep& step : after->steps) {
     verdict.after.push_back(step.file);
     if (verdict.no_way_back.empty() && step.step.stage != Stage::kPreDeploy) verdict.no_way_back = step.file;
   }
+  return true;
 }
 
 std::string joined(const std::vector<std::string>& files) {
@@ -219,7 +251,9 @@ int run_check(const Context& context) {
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
   const auto migrations = read_listing(*listing, source_options(settings));
   if (migrations) {
-    make_plans(settings, *migrations, *files, verdict);
+    if (make_plans(settings, *migrations, *files, verdict)) {
+      find_breaking_changes(settings, *migrations, *files, verdict.problems);
+    }
   } else {
     verdict.problems.push_back(problem_of(migrations.error()));
   }

@@ -262,6 +262,31 @@ class CheckTest(unittest.TestCase):
             "people",
         )
 
+    def test_a_change_that_breaks_old_or_new_code_needs_a_split(self) -> None:
+        for change, options in (
+            ("ALTER TABLE badges DROP COLUMN colour;", []),
+            ("ALTER TABLE created_elsewhere DROP COLUMN colour;", []),
+            ("-- syzygy:stage pre_deploy\nALTER TABLE badges ADD COLUMN size int NOT NULL;", ["--default", "size=0"]),
+            ("ALTER TABLE badges RENAME COLUMN colour TO color;", ["--bridge-renames"]),
+            ("ALTER TABLE badges RENAME TO medals;", ["--bridge-renames"]),
+        ):
+            with self.subTest(change):
+                repository = self.repository(m0001_badges="CREATE TABLE badges (id int, colour text NOT NULL);")
+                repository.branch(m0002_change=change)
+                done = repository.check("--output", "json")
+                self.assertEqual(done.code, 65, done.out + done.err)
+                self.assertEqual([problem["reason"] for problem in json.loads(done.out)["problems"]], ["NEEDS_SPLIT"])
+                done = syzygy("split", os.path.join(repository.dir, "0002_change.sql"), *options)
+                self.assertEqual(done.code, 0, done.err)
+                done = repository.check()
+                self.assertEqual(done.code, 0, done.out + done.err)
+
+    def test_an_ignore_comment_accepts_a_breaking_change(self) -> None:
+        repository = self.repository(m0001_users=USERS)
+        repository.branch(m0002_rename="-- syzygy:ignore rename-table because no code uses it\nALTER TABLE users RENAME TO people;")
+        done = repository.check()
+        self.assertEqual(done.code, 0, done.out + done.err)
+
     def test_every_problem_is_named_at_once_and_as_an_annotation(self) -> None:
         repository = self.repository(m0001_users=USERS)
         repository.branch(m0001_users=USERS + " ", m0002_mixed=OTHER + "\n" + EMAIL, m0003_fill="UPDATE users SET id = 1;")

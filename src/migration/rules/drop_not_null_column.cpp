@@ -20,14 +20,14 @@ bool another_takes_its_name(const Action& dropped, const Subject& subject) {
 
 void check_drop_not_null_column(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kDropColumn) return;
-  const KnownColumn* column = subject.schema.column(action.object, action.part);
-  if (column == nullptr || !column->not_null || column->has_default) return;
+  const std::optional<bool> omittable = subject.schema.is_omittable(action.object, action.part);
+  if (omittable.value_or(!subject.assume_required)) return;
   if (another_takes_its_name(action, subject)) return;
-  report.add(
-      "drops " + part_of(action) + ", which is NOT NULL without a default: until this ran, what new code inserts fails",
-      "pre_deploy:  ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
-          " DROP NOT NULL;\npost_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " +
-          sql_name(action.part) + ";");
+  report.add("drops " + part_of(action) + (omittable ? ", which is" : ", which no migration defines and so may be") +
+                 " NOT NULL without a default: until this ran, what new code inserts fails",
+             "pre_deploy:  ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
+                 " DROP NOT NULL;\npost_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " +
+                 sql_name(action.part) + ";");
 }
 
 }  // namespace

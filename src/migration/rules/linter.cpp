@@ -122,7 +122,8 @@ class File {
                     .given = given,
                     .held_on = {},
                     .has_down = migration_.down.has_value(),
-                    .others_have_down = others_have_down};
+                    .others_have_down = others_have_down,
+                    .assume_required = options_.assume_required};
     std::size_t begun = 0;  // statements
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
                                 const JudgedAction& said) {

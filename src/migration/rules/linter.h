@@ -22,13 +22,14 @@ namespace syzygy {
 struct LintOptions {
   Dialect dialect = Dialect::kPostgres;
   StageRules stages;
-  int server = 15;            // PostgreSQL's major version
-  bool server_known = false;  // by a connection or a flag; else it is an assumption to be said
-  bool one_plan = false;      // the selected ones are applied together: what one creates is new to the next
-  bool one_phase = false;     // judge as if everything ran before the deployment
-  bool quality = false;       // the quality group, too
-  bool unseen = false;        // the directory has migrations that are not among those given: some are no SQL
-  bool fingerprints = true;   // false: nobody looks at them
+  int server = 15;               // PostgreSQL's major version
+  bool server_known = false;     // by a connection or a flag; else it is an assumption to be said
+  bool one_plan = false;         // the selected ones are applied together: what one creates is new to the next
+  bool one_phase = false;        // judge as if everything ran before the deployment
+  bool assume_required = false;  // a column that nothing is known of counts as NOT NULL without a default, as in split
+  bool quality = false;          // the quality group, too
+  bool unseen = false;           // the directory has migrations that are not among those given: some are no SQL
+  bool fingerprints = true;      // false: nobody looks at them
   std::map<std::string, Severity> severities;  // by rule id
   const Schema* catalogue = nullptr;           // the database, before the first selected migration
 };

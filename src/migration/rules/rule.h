@@ -134,6 +134,7 @@ struct Subject {
   bool has_down = false;            // there is a way back
   bool others_have_down = false;    // other migrations of the directory have one
   bool in_body = false;             // the action stands in a DO block or in a function that is called
+  bool assume_required = false;     // see LintOptions
   std::vector<std::string> enum_values = {};  // that earlier statements of the file have added
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
