@@ -22,6 +22,7 @@ class Postgres:
         self._env = [f"{name}={value}" for name, value in env.items()]
         self._directory = ScratchDirectory("postgres")
         self.data = os.path.join(disk.path if disk and all_there else self._directory.path, "data")
+        self.log = os.path.join(self._directory.path, "log")
         self._connections = connections
         try:
             self._start()
@@ -64,8 +65,7 @@ class Postgres:
                         "unix_socket_directories=", f"port={self.port}", f"max_connections={self._connections}", "shared_buffers=16MB",
                         "dynamic_shared_memory_type=mmap"):  # fmt: skip
             settings += ["-c", setting]
-        log = os.path.join(self._directory.path, "log")
-        return Process([*self._how, "env", *self._env, os.path.join(binaries, "postgres"), "-D", self.data, *settings], log)
+        return Process([*self._how, "env", *self._env, os.path.join(binaries, "postgres"), "-D", self.data, *settings], self.log)
 
     def _answers(self) -> bool:
         try:
@@ -118,6 +118,8 @@ class Postgres:
 
 
 def _binaries() -> str:
+    if chosen := os.environ.get("SYZYGY_TEST_POSTGRES"):  # the bin directory of another version
+        return chosen
     found = glob.glob("/usr/lib/postgresql/*/bin/initdb")
     if found:  # Debian keeps the servers out of PATH, one directory a version
         return os.path.dirname(max(found, key=lambda path: int(path.split("/")[4])))

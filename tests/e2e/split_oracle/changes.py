@@ -1,0 +1,314 @@
+"""Generates the migration that is split: one or more edits of the table."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from random import Random
+
+from .datatypes import INTEGER, TYPES
+from .tables import Column, Table, quote
+
+# What `split` must accept on an ordinary table.
+_EVERYDAY = ("type_widen", "rename_column", "add_volatile", "add_fill_constant", "set_not_null", "add_check", "drop_column")
+
+
+@dataclass
+class Edit:
+    """One logical change, and what the oracle has to know about it."""
+
+    kind: str
+    subcommands: list[str] = field(default_factory=list)  # of an ALTER TABLE; PostgreSQL accepts them in any order
+    statements: list[str] = field(default_factory=list)  # follow that ALTER TABLE
+    columns: list[Column] = field(default_factory=list)  # existing columns that it changes or constrains
+    retyped: str = ""
+    dropped: str = ""
+    renamed: tuple[str, str] | None = None
+    new_table_name: str = ""
+    volatile: dict[str, bool] = field(default_factory=dict)  # column with unpredictable values -> whether they are distinct
+    new_default: str = ""  # column whose default changes, so an INSERT that omits it depends on the moment
+    needs_new_code: bool = False  # once the post-deploy half has begun, old code can neither insert nor write `columns`
+    updates_rows: bool = False
+    default_flag: tuple[str, str] | None = None  # the column definition without a default, and the value for --default
+
+
+@dataclass
+class Change:
+    table: Table
+    edits: list[Edit]
+    sql: str
+
+    @property
+    def kind(self) -> str:
+        return self.edits[0].kind if len(self.edits) == 1 else "several"
+
+    @property
+    def is_everyday(self) -> bool:
+        columns = self.edits[0].columns
+        troubled = any(c.has_dependents or c.has_outliers or (c.has_nulls and self.kind == "set_not_null") for c in columns)
+        unusual = any(column.type.sql == "required" for column in columns)
+        return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual)
+
+    @property
+    def renamed(self) -> dict[str, str]:
+        return dict(edit.renamed for edit in self.edits if edit.renamed)
+
+    @property
+    def new_table_name(self) -> str:
+        return next((edit.new_table_name for edit in self.edits if edit.new_table_name), "")
+
+    @property
+    def needs_new_code(self) -> bool:
+        return any(edit.needs_new_code for edit in self.edits)
+
+    def with_default(self) -> str:
+        """What the migration means when `split` is given --default: existing rows get that value, and no default remains."""
+        sql = self.sql
+        for definition, value in (edit.default_flag for edit in self.edits if edit.default_flag):
+            table = self.table.beside(self.new_table_name or self.table.name)
+            sql = sql.replace(definition, f"{definition} DEFAULT {value}")
+            sql += f"ALTER TABLE {table} ALTER COLUMN {definition.split()[0]} DROP DEFAULT;\n"
+        return sql
+
+
+def generate_change(rng: Random, table: Table) -> Change:
+    wanted = rng.choices((1, 2, 3), (75, 20, 5))[0]
+    edits: list[Edit] = []
+    used: set[Callable[[Random, Table], Edit | None]] = set()
+    while len(edits) < wanted:
+        generator = rng.choices(list(_WEIGHTS), list(_WEIGHTS.values()))[0]
+        edit = None if generator in used and generator is not _retype else generator(rng, table)
+        if edit and not any(column is other for earlier in edits for other in earlier.columns for column in edit.columns):
+            edits.append(edit)
+            used.add(generator)
+    edits.sort(key=lambda edit: bool(edit.new_table_name))  # the other edits use the old name
+    if len(edits) > 1 and rng.random() < 0.6:
+        subcommands = [subcommand for edit in edits for subcommand in edit.subcommands]
+        rng.shuffle(subcommands)
+        return Change(table, edits, render(table, Edit("", subcommands, [statement for edit in edits for statement in edit.statements])))
+    return Change(table, edits, "".join(render(table, edit) for edit in edits))
+
+
+def render(table: Table, edit: Edit) -> str:
+    alter = [f"ALTER TABLE {table.sql} " + ",\n  ".join(edit.subcommands)] if edit.subcommands else []
+    return "".join(f"{statement};\n" for statement in alter + edit.statements)
+
+
+def _any_column(rng: Random, table: Table) -> Column:
+    """Usually a data column; otherwise a key, generated or identity column."""
+    special = [column for column in table.columns if column.generated]
+    if special and rng.random() < 0.4:
+        return rng.choice(special)
+    others = [column for column in table.columns if column.name in ("code", "parent_id", "region")]
+    return rng.choice(others if rng.random() < 0.08 else table.data)
+
+
+def _retype(rng: Random, table: Table) -> Edit:
+    if rng.random() < 0.02:
+        return Edit("type_key", ["ALTER COLUMN id TYPE bigint"], retyped="id")
+    column = _any_column(rng, table)
+    conversion = rng.choice(column.type.conversions)
+    alter = f"ALTER COLUMN {column.sql}"
+    using = f" USING {conversion.using.format(c=column.sql)}" if conversion.using else ""
+    subcommand = f"{alter} {rng.choice(('TYPE', 'TYPE', 'SET DATA TYPE'))} {conversion.target}{using}"
+    edit = Edit(conversion.kind, [subcommand], columns=[column], retyped=column.name)
+    if conversion.kind == "type_volatile":
+        edit.volatile[column.name] = False
+    variant = rng.random()
+    if column.default and variant < 0.3:
+        edit.kind, edit.new_default = "type_and_default", column.name
+        edit.subcommands.insert(0, f"{alter} DROP DEFAULT")
+        if conversion.target in ("int", "bigint"):
+            edit.subcommands.append(f"{alter} SET DEFAULT 5")
+    elif variant > 0.93:
+        edit.kind = "type_and_not_null"
+        edit.subcommands.append(f"{alter} SET NOT NULL")
+    return edit
+
+
+def _merge_columns(rng: Random, table: Table) -> Edit | None:
+    kept, dropped = rng.sample(table.data, 2)
+    if dropped.in_trigger:
+        return None
+    subcommands = [f"ALTER COLUMN {kept.sql} TYPE int USING num_nulls({kept.sql}, {dropped.sql})"]
+    drop = f"ALTER TABLE {table.sql} DROP COLUMN {dropped.sql}"
+    return Edit("type_then_drop_source", subcommands, [drop], [kept, dropped], retyped=kept.name, dropped=dropped.name)
+
+
+def _rename_column(rng: Random, table: Table) -> Edit:
+    column = _any_column(rng, table)
+    name = rng.choice(("renamed", "renamed", "renamed", "New Name"))
+    statement = f"ALTER TABLE {table.sql} RENAME COLUMN {column.sql} TO {quote(name)}"
+    return Edit("rename_column", statements=[statement], columns=[column], renamed=(column.name, name))
+
+
+def _rename_table(rng: Random, table: Table) -> Edit:
+    name = rng.choice(("articles", "New Items"))
+    return Edit("rename_table", statements=[f"ALTER TABLE {table.sql} RENAME TO {quote(name)}"], new_table_name=name)
+
+
+def _add_constant(rng: Random, table: Table) -> Edit:
+    datatype = rng.choice(TYPES)
+    add = f"ADD COLUMN added {datatype.sql} DEFAULT {rng.choice(datatype.values)}{rng.choice(('', ' NOT NULL'))}"
+    if rng.random() < 0.4:
+        return Edit("add_then_drop_default", [add], [f"ALTER TABLE {table.sql} ALTER COLUMN added DROP DEFAULT"], needs_new_code=True)
+    return Edit("add_constant", [add])
+
+
+def _add_volatile(rng: Random, table: Table) -> Edit:
+    kind, definition, distinct = rng.choice(
+        (
+            ("add_volatile", "uuid DEFAULT gen_random_uuid()", True),
+            ("add_volatile", "uuid NOT NULL DEFAULT gen_random_uuid()", True),
+            ("add_volatile", "double precision NOT NULL DEFAULT random()", True),
+            ("add_volatile", "timestamptz DEFAULT clock_timestamp()", False),
+            ("add_volatile_unique", "uuid NOT NULL DEFAULT gen_random_uuid() UNIQUE", True),
+            ("add_now", "timestamptz NOT NULL DEFAULT now()", False),
+            ("add_identity", "bigint GENERATED ALWAYS AS IDENTITY", True),
+        )
+    )
+    return Edit(kind, [f"ADD COLUMN token {definition}"], volatile={"token": distinct})
+
+
+def _add_required(rng: Random, table: Table) -> Edit:
+    definition = "phone text NOT NULL"
+    return Edit("add_without_default", [f"ADD COLUMN {definition}"], needs_new_code=True, default_flag=(definition, "'-'"))
+
+
+def _add_constrained(rng: Random, table: Table) -> Edit:
+    subcommands = rng.choice(
+        (
+            ["ADD COLUMN size int CHECK (size > 0)"],
+            ["ADD COLUMN size int DEFAULT 2 NOT NULL REFERENCES parents (id)"],
+            ["ADD COLUMN size int REFERENCES parents"],
+            ["ADD COLUMN size int UNIQUE"],
+            ["ADD CONSTRAINT sized CHECK (size IS NULL OR size > 0)", "ADD COLUMN size int"],
+            ["ADD CONSTRAINT sized FOREIGN KEY (size) REFERENCES parents (id)", "ADD COLUMN size int"],
+            ["ALTER COLUMN size SET NOT NULL", "ADD COLUMN size int DEFAULT 1"],
+            ["ADD COLUMN size int GENERATED ALWAYS AS (qty + 1) STORED"],
+        )
+    )
+    return Edit("add_constrained", subcommands)
+
+
+def _add_and_fill(rng: Random, table: Table) -> Edit:
+    kind, value, columns = rng.choice((("add_fill_constant", "9", []), ("add_fill_from_column", "qty * 10", [table.column("qty")])))
+    statements = [
+        f"UPDATE {table.sql} SET filled = {value}{rng.choice(('', ' WHERE filled IS NULL', ' WHERE filled IS NULL'))}",
+        f"ALTER TABLE {table.sql} ALTER COLUMN filled SET NOT NULL",
+    ]
+    return Edit(kind, ["ADD COLUMN filled int"], statements, columns, needs_new_code=True, updates_rows=True)
+
+
+def _set_not_null(rng: Random, table: Table) -> Edit:
+    column = rng.choice(table.data)
+    subcommand = f"ALTER COLUMN {column.sql} SET NOT NULL"
+    if column.has_nulls and rng.random() < 0.6:
+        fill = f"UPDATE {table.sql} SET {column.sql} = {column.type.values[0]} WHERE {column.sql} IS NULL"
+        statements = [fill, f"ALTER TABLE {table.sql} {subcommand}"]
+        return Edit("fill_then_not_null", [], statements, [column], needs_new_code=True, updates_rows=True)
+    return Edit("set_not_null", [subcommand], columns=[column])
+
+
+def _drop_column(rng: Random, table: Table) -> Edit | None:
+    column = _any_column(rng, table)
+    if column.in_trigger:  # PostgreSQL allows it, and the trigger then fails
+        return None
+    drop = f"DROP COLUMN {rng.choice(('', '', 'IF EXISTS '))}{column.sql}{rng.choice(('', '', '', ' CASCADE'))}"
+    if rng.random() < 0.1:
+        add = f"ADD COLUMN {column.sql} int"
+        return Edit("replace_column", [drop, add], columns=[column], retyped=column.name, dropped=column.name)
+    return Edit("drop_column", [drop], columns=[column], dropped=column.name)
+
+
+def _add_check(rng: Random, table: Table) -> Edit:
+    column = rng.choice(table.data)
+    condition = (column.type.strict_check or column.type.check).format(c=column.sql)
+    return Edit("add_check", [f"ADD {rng.choice(('', 'CONSTRAINT valid_value '))}CHECK ({condition})"], columns=[column])
+
+
+def _add_foreign_key(rng: Random, table: Table) -> Edit:
+    options = rng.choice(("", " ON DELETE SET NULL", " DEFERRABLE"))
+    subcommand = f"ADD {rng.choice(('', 'CONSTRAINT known_parent '))}FOREIGN KEY (parent_id) REFERENCES parents (id){options}"
+    return Edit("add_foreign_key", [subcommand], columns=[table.column("parent_id")])
+
+
+def _add_unique(rng: Random, table: Table) -> Edit:
+    column = rng.choice([table.column("code")] * 8 + [column for column in table.data if column.type.indexable])
+    key = column.sql + ", region" * table.partitioned
+    if rng.random() < 0.3:
+        return Edit("add_unique", statements=[f"CREATE UNIQUE INDEX no_duplicates ON {table.sql} ({key})"], columns=[column])
+    options = rng.choice(("", "", " INCLUDE (qty)", " DEFERRABLE"))
+    return Edit("add_unique", [f"ADD {rng.choice(('', 'CONSTRAINT no_duplicates '))}UNIQUE ({key}){options}"], columns=[column])
+
+
+def _create_index(rng: Random, table: Table) -> Edit:
+    name = rng.choice(("", "lookup ", "IF NOT EXISTS lookup "))
+    shape = rng.choice(("(qty)", "(qty DESC, id)", "((qty + 1))", "(id) WHERE qty > 1"))
+    return Edit("create_index", statements=[f"CREATE INDEX {name}ON {table.sql} {shape}"])
+
+
+def _drop_index(rng: Random, table: Table) -> Edit | None:
+    if not table.indexes:
+        return None
+    name = rng.choice(table.indexes)
+    drop = f"DROP INDEX {rng.choice(('', 'IF EXISTS '))}{table.beside(name)}"
+    if rng.random() < 0.4:
+        return Edit("replace_index", statements=[drop, f"CREATE INDEX {name} ON {table.sql} (qty, id)"])
+    return Edit("drop_index", statements=[drop])
+
+
+def _replace_constraint(rng: Random, table: Table) -> Edit | None:
+    options = [(name, f"CHECK ({(c.type.strict_check or c.type.check).format(c=c.sql)})", c) for name, c in table.checks.items()]
+    if table.has_foreign_key:
+        options.append(("to_parent", "FOREIGN KEY (parent_id) REFERENCES parents (id) ON DELETE RESTRICT", table.column("parent_id")))
+    if "unique_key" in table.features:
+        options.append(("one_code", f"UNIQUE (code, {table.key or 'region' * table.partitioned or 'id'})", table.column("code")))
+    if not options:
+        return None
+    name, definition, column = rng.choice(options)
+    drop, add = f"DROP CONSTRAINT {rng.choice(('', 'IF EXISTS '))}{name}", f"ADD CONSTRAINT {name} {definition}"
+    if rng.random() < 0.3:
+        return Edit("replace_constraint", [drop], [f"ALTER TABLE {table.sql} {add}"], [column])
+    return Edit("replace_constraint", rng.sample([drop, add], 2), columns=[column])
+
+
+def _conditional(rng: Random, table: Table) -> Edit:
+    column = rng.choice(table.data)
+    existing = f"ADD COLUMN IF NOT EXISTS {column.sql}"
+    options = [
+        Edit("if_exists", ["ADD COLUMN body text", "DROP COLUMN IF EXISTS missing"]),
+        Edit("if_exists", ["DROP CONSTRAINT IF EXISTS missing", "ADD CONSTRAINT missing CHECK (qty > 0)"]),
+        Edit("if_exists", statements=[f"DROP INDEX IF EXISTS {table.beside('missing')}"]),
+        Edit("if_exists", statements=[f"ALTER TABLE IF EXISTS missing {rng.choice(_ON_MISSING_TABLE)}"]),
+        Edit("if_not_exists", [f"{existing} uuid NOT NULL DEFAULT gen_random_uuid()"], columns=[column]),
+        Edit("if_not_exists", [f"{existing} int CHECK (qty > 0)"], columns=[column]),
+        Edit("if_not_exists", ["ADD COLUMN IF NOT EXISTS fresh uuid NOT NULL DEFAULT gen_random_uuid()"], volatile={"fresh": True}),
+    ]
+    options += [Edit("if_not_exists", statements=[f"CREATE INDEX IF NOT EXISTS {name} ON {table.sql} (qty)"]) for name in table.indexes]
+    if column.type is INTEGER:
+        statement = f"ALTER TABLE IF EXISTS {table.sql} ALTER COLUMN {column.sql} TYPE bigint"
+        options.append(Edit("if_exists", statements=[statement], columns=[column], retyped=column.name))
+    return rng.choice(options)
+
+
+_ON_MISSING_TABLE = ("ALTER COLUMN a SET NOT NULL", "ALTER COLUMN a TYPE bigint", "DROP COLUMN a", "ADD CHECK (a > 0)")
+
+_WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
+    _retype: 40,
+    _merge_columns: 1,
+    _rename_column: 13,
+    _rename_table: 3,
+    _add_constant: 3,
+    _add_volatile: 6,
+    _add_required: 2,
+    _add_constrained: 4,
+    _add_and_fill: 4,
+    _set_not_null: 5,
+    _drop_column: 5,
+    _add_check: 3,
+    _add_foreign_key: 2,
+    _add_unique: 3,
+    _create_index: 2,
+    _drop_index: 4,
+    _replace_constraint: 7,
+    _conditional: 5,
+}
