@@ -1,6 +1,13 @@
 include(GoogleTest)
 enable_testing()
 
+# Keep the checkout's path out of the test objects, so that ccache serves them in another checkout too. A unity build includes its
+# files by absolute path, which GoogleTest's macros would record through __FILE__.
+add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+syzygy_library(syzygy_test_paths paths.cpp)
+target_compile_definitions(syzygy_test_paths PRIVATE SYZYGY_SOURCE_DIR="${CMAKE_SOURCE_DIR}" SYZYGY_BUILD_DIR="${CMAKE_BINARY_DIR}")
+link_libraries(syzygy_test_paths)
+
 add_custom_target(unit_test_programs)  # what ./dev test unit builds
 add_custom_target(test_programs)  # what ./dev test builds
 

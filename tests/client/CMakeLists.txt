@@ -3,6 +3,5 @@ syzygy_test(client_test LINK syzygy_client OpenSSL::Crypto
 
 if(TARGET syzygyd)
   syzygy_test(client_daemon_test LINK syzygy_client SOURCES daemon_test.cpp LABELS daemon)
-  target_compile_definitions(client_daemon_test PRIVATE SYZYGYD="$<TARGET_FILE:syzygyd>")
   add_dependencies(client_daemon_test syzygyd)
 endif()

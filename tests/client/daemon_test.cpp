@@ -21,6 +21,7 @@
 #include <thread>
 
 #include "client/cpp/session.h"
+#include "tests/paths.h"
 #include "tests/support/held_port.h"
 #include "tests/support/slowness.h"
 
@@ -57,21 +58,10 @@ class Daemon {
     std::filesystem::remove(ports);
     // The kernel kills it together with the thread that started it: that is one of its own, for start() may be called
     // by a thread of a party.
-    std::vector<std::string> words{"/usr/bin/setpriv",
-                                   "--pdeathsig",
-                                   "KILL",
-                                   "--",
-                                   SYZYGYD,
-                                   "--http",
-                                   "127.0.0.1:0",
-                                   "--grpc",
-                                   grpc(),
-                                   "--store",
-                                   "sqlite:" + (folder_ / "state").string(),
-                                   "--port-file",
-                                   ports.string(),
-                                   "--kill-after",
-                                   "1s"};
+    std::vector<std::string> words{
+        "/usr/bin/setpriv", "--pdeathsig",  "KILL", "--",      test::build_path("daemon/syzygyd"),       "--http",
+        "127.0.0.1:0",      "--grpc",       grpc(), "--store", "sqlite:" + (folder_ / "state").string(), "--port-file",
+        ports.string(),     "--kill-after", "1s"};
     const auto add = [&words](const char* flag, int ms) {
       words.insert(words.end(), {flag, std::to_string(ms) + "ms"});
     };

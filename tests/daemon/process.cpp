@@ -14,6 +14,7 @@
 #include <sstream>
 #include <thread>
 
+#include "tests/paths.h"
 #include "tests/support/slowness.h"
 
 extern char** environ;
@@ -80,7 +81,7 @@ bool eventually(const std::function<bool()>& condition) {
 Process::Process(const Directory& directory, std::vector<std::string> arguments,
                  std::map<std::string, std::string> environment, int err)
     : out_(directory / "stdout"), err_(directory / "stderr") {
-  arguments.insert(arguments.begin(), SYZYGYD_PATH);
+  arguments.insert(arguments.begin(), test::build_path("daemon/syzygyd"));
   std::vector<std::string> variables;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     if (std::strncmp(*variable, "SYZYGY_", 7) != 0 && std::strncmp(*variable, "NOTIFY_", 7) != 0) {

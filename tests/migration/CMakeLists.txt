@@ -10,7 +10,6 @@ syzygy_test(migration_truth_test WHOLE LABELS servers LINK syzygy_migration_stag
   SOURCES postgres_truth_test.cpp)
 
 syzygy_test(migration_rules_test LINK syzygy_migration_rules SOURCES rules_test.cpp)
-target_compile_definitions(migration_rules_test PRIVATE SYZYGY_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 syzygy_test(migration_claims_test WHOLE LABELS servers LINK syzygy_migration_rules syzygy_test_support
   SOURCES claims_test.cpp)

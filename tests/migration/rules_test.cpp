@@ -15,6 +15,7 @@
 #include "migration/rules/page.h"
 #include "migration/rules/rule.h"
 #include "migration/source/markers.h"
+#include "tests/paths.h"
 
 namespace syzygy {
 namespace {
@@ -537,7 +538,7 @@ TEST(Lint, AnswersWhateverItIsGiven) {
 
 // SYZYGY_REWRITE=1 writes the page anew; read it as a diff.
 TEST(RulesPage, IsCurrent) {
-  const std::string path = std::string(SYZYGY_SOURCE_DIR) + "/docs/rules.md";
+  const std::string path = test::source_path("docs/rules.md");
   if (std::getenv("SYZYGY_REWRITE") != nullptr) std::ofstream(path) << rules_page();
   std::ostringstream there;
   there << std::ifstream(path).rdbuf();

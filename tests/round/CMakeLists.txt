@@ -1,7 +1,6 @@
 syzygy_test(barrier_test LINK syzygy_round SOURCES barrier_test.cpp)
 syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp)
 syzygy_test(transcript_test LINK syzygy_round SOURCES transcript.cpp transcript_test.cpp)
-target_compile_definitions(transcript_test PRIVATE SYZYGY_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 
 # The oracle: a naive model of the protocol, and random stories told to both.
 syzygy_test(oracle_test LINK syzygy_round SOURCES oracle_test.cpp story.cpp oracle.cpp oracle_picture.cpp commands.cpp WHOLE)
@@ -28,5 +27,3 @@ target_compile_definitions(syzygy_round_planted PUBLIC SYZYGY_PLANTED_BUGS)
 target_link_libraries(syzygy_round_planted PUBLIC syzygy_options syzygy_base)
 syzygy_test(planted_test LINK syzygy_round_planted LABELS planted WHOLE
   SOURCES planted_test.cpp walk.cpp story.cpp oracle.cpp oracle_picture.cpp commands.cpp transcript.cpp)
-target_compile_definitions(planted_test PRIVATE SYZYGY_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios"
-  SYZYGY_ROUND_SOURCES="${CMAKE_SOURCE_DIR}/src/round")

@@ -13,6 +13,7 @@
 #include <sstream>
 
 #include "story.h"
+#include "tests/paths.h"
 #include "transcript.h"
 #include "walk.h"
 
@@ -32,7 +33,7 @@ std::string first_line(const std::string& text) { return text.substr(0, text.fin
 
 // Each gives how it caught the bug; empty: it did not.
 std::string transcripts() {
-  for (const auto& entry : std::filesystem::directory_iterator(SYZYGY_SCENARIOS)) {
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("tests/round/scenarios"))) {
     const std::string text = read(entry.path());
     const std::string name = entry.path().stem().string();
     try {
@@ -97,7 +98,7 @@ std::set<std::string> guards_elsewhere() {
 // The sources of the rounds; the plain barrier is held by barrier_test.
 std::string sources() {
   std::string all;
-  for (const auto& entry : std::filesystem::directory_iterator(SYZYGY_ROUND_SOURCES)) {
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/round"))) {
     const std::string name = entry.path().filename().string();
     if (name.ends_with(".cpp") && !name.starts_with("barrier")) all += read(entry.path());
   }

@@ -9,12 +9,15 @@
 #include <fstream>
 #include <sstream>
 
+#include "tests/paths.h"
+
 namespace syzygy::round {
 namespace {
 
 std::vector<std::filesystem::path> scenarios() {
   std::vector<std::filesystem::path> paths;
-  for (const auto& entry : std::filesystem::directory_iterator(SYZYGY_SCENARIOS)) paths.push_back(entry.path());
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("tests/round/scenarios")))
+    paths.push_back(entry.path());
   std::sort(paths.begin(), paths.end());
   return paths;
 }

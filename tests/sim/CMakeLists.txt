@@ -11,7 +11,6 @@ set(small_pieces GLIBC_TUNABLES=glibc.malloc.tcache_count=1000)
 
 add_executable(sim main.cpp ${simulation})
 target_link_libraries(sim PRIVATE syzygy_engine syzygy_round ${beside_the_engine})
-target_compile_definitions(sim PRIVATE SYZYGY_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 add_test(NAME sim COMMAND sim --rounds 2000)
 set_tests_properties(sim PROPERTIES TIMEOUT 300 COST 60 ENVIRONMENT "${small_pieces}")
 
@@ -27,5 +26,4 @@ target_compile_definitions(syzygy_engine_planted PUBLIC SYZYGY_PLANTED_BUGS)
 target_link_libraries(syzygy_engine_planted PUBLIC syzygy_options syzygy_round_planted syzygy_store syzygy_base)
 syzygy_test(sim_planted_test LINK syzygy_engine_planted syzygy_round_planted ${beside_the_engine} LABELS planted WHOLE
   SOURCES planted_test.cpp ${simulation})
-target_compile_definitions(sim_planted_test PRIVATE SYZYGY_ENGINE_SOURCES="${CMAKE_SOURCE_DIR}/src/engine")
 set_tests_properties(sim_planted_test PROPERTIES TIMEOUT 1800 ENVIRONMENT "${small_pieces}")

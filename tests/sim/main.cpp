@@ -10,6 +10,7 @@
 #include <string_view>
 #include <thread>
 
+#include "tests/paths.h"
 #include "tests/sim/campaign.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/shrink.h"
@@ -32,7 +33,9 @@ constexpr std::size_t kStoryLines = 120;
 
 std::string revision() {
   std::string text;
-  FILE* git = ::popen("git -C '" SYZYGY_SOURCE_DIR "' describe --always --dirty --abbrev=12 2>/dev/null", "r");
+  const std::string describe =
+      "git -C '" + syzygy::test::source_path("") + "' describe --always --dirty --abbrev=12 2>/dev/null";
+  FILE* git = ::popen(describe.c_str(), "r");
   if (git == nullptr) return "unknown";
   char line[128];
   while (std::fgets(line, sizeof(line), git) != nullptr) text += line;

@@ -17,6 +17,7 @@
 
 #include "engine/planted.h"
 #include "round/planted.h"
+#include "tests/paths.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/shape.h"
 #include "tests/sim/shrink.h"
@@ -64,7 +65,7 @@ bool among(const std::string& guards, const std::string& one) {
 
 std::string sources() {
   std::string all;
-  for (const auto& entry : std::filesystem::directory_iterator(SYZYGY_ENGINE_SOURCES)) {
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/engine"))) {
     if (entry.path().filename() == "planted.h") continue;
     std::ifstream file(entry.path());
     all.append(std::istreambuf_iterator<char>(file), {});

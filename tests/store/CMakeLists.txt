@@ -9,7 +9,6 @@ target_link_libraries(store_writer PRIVATE syzygy_store)
 # What every store is held to, for the tests of each.
 add_library(syzygy_store_conformance OBJECT child.cpp conformance.cpp)
 target_link_libraries(syzygy_store_conformance PUBLIC syzygy_store GTest::gtest)
-target_compile_definitions(syzygy_store_conformance PRIVATE STORE_WRITER_PATH="$<TARGET_FILE:store_writer>")
 add_dependencies(syzygy_store_conformance store_writer)
 
 syzygy_test(store_test LINK syzygy_store_conformance syzygy_faulty_store SQLite::SQLite3
@@ -19,7 +18,6 @@ syzygy_test(store_test LINK syzygy_store_conformance syzygy_faulty_store SQLite:
 syzygy_test(postgres_store_test WHOLE LINK syzygy_store_conformance syzygy_test_support PkgConfig::PQXX SOURCES postgres_test.cpp)
 syzygy_test(redis_store_test WHOLE LINK syzygy_store_conformance syzygy_test_support OpenSSL::Crypto
   SOURCES redis_places_test.cpp redis_test.cpp redis_trouble_test.cpp)
-target_compile_definitions(redis_store_test PRIVATE SYZYGY_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # What takes a test of its own too long for every day (./dev check).
 set_tests_properties(redis_store_test PROPERTIES ENVIRONMENT "GTEST_FILTER=-*.Long*")

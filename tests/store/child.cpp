@@ -10,6 +10,8 @@
 #include <array>
 #include <cerrno>
 
+#include "tests/paths.h"
+
 namespace syzygy::store_tests {
 
 Child::Child(const std::vector<std::string>& argv) {
@@ -83,6 +85,6 @@ std::string Child::wait() {
   return ended_;
 }
 
-std::string store_writer_path() { return STORE_WRITER_PATH; }
+std::string store_writer_path() { return test::build_path("tests/store/store_writer"); }
 
 }  // namespace syzygy::store_tests

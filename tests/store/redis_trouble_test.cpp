@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/ports.h"
+#include "tests/paths.h"
 #include "tests/store/random.h"
 #include "tests/store/redis_backend.h"
 #include "tests/store/temporary_directory.h"
@@ -248,7 +249,7 @@ TEST(RedisTrouble, AUserMayHaveNoPasswordAndAServerMayHaveNone) {
 
 // The line in docs/operating/redis.md is enough, and one word less is a clear refusal.
 TEST(RedisTrouble, TheUserThatTheDocumentationSetsUpMayDoAllThatIsNeeded) {
-  std::ifstream file(std::string(SYZYGY_SOURCE_DIR) + "/docs/operating/redis.md");
+  std::ifstream file(test::source_path("docs/operating/redis.md"));
   RedisServer::Words words;
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with("ACL SETUSER syzygy") && words.empty()) continue;

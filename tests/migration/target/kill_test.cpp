@@ -6,6 +6,7 @@
 
 #include "migration/target/compare.h"
 #include "tests/migration/target/suite.h"
+#include "tests/paths.h"
 
 #ifndef SYZYGY_KILL_POINTS
 #error "these tests need SYZYGY_KILL_POINTS"
@@ -24,7 +25,8 @@ class Killed : public testing::TestWithParam<Kind> {
   void kill_at(const std::string& point, const std::string& action) const {
     Forked client([&] {
       ::setenv("SYZYGY_KILL_AT", point.c_str(), 1);
-      ::execl(KILL_CLIENT, "kill_client", url_.c_str(), action.c_str(), nullptr);
+      ::execl(test::build_path("tests/migration/target/kill_client").c_str(), "kill_client", url_.c_str(),
+              action.c_str(), nullptr);
       ::_exit(127);
     });
     EXPECT_EQ(client.wait(), -1) << "it was never at " << point;

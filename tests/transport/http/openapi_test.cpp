@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "syzygy/v1/syzygy.pb.h"
+#include "tests/paths.h"
 #include "transport/http/assets.h"
 #include "transport/http/router.h"
 
@@ -78,7 +79,7 @@ Node read_yaml(const std::string& text) {
 
 const Node& document() {
   static const Node kDocument = [] {
-    std::ifstream file(SYZYGY_SOURCE_DIR "/docs/openapi.yaml");
+    std::ifstream file(test::source_path("docs/openapi.yaml"));
     std::ostringstream text;
     text << file.rdbuf();
     EXPECT_EQ(text.str(), assets::kOpenApi) << "what is served is another file: build again";

@@ -6,6 +6,7 @@
 #include <set>
 #include <sstream>
 
+#include "tests/paths.h"
 #include "transport/http/assets.h"
 #include "transport/http/router.h"
 #include "world.h"
@@ -435,7 +436,7 @@ TEST(Server, MetricsAreTheDocumentedOnes) {
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with("# TYPE ")) served.insert(line.substr(7));
   }
-  std::ifstream file(SYZYGY_SOURCE_DIR "/docs/metrics.md");
+  std::ifstream file(test::source_path("docs/metrics.md"));
   for (std::string line; std::getline(file, line);) {
     // | `name` | type | where | meaning |; the daemon's own are tested with the daemon.
     if (!line.starts_with("| `syzygy_")) continue;
