@@ -103,11 +103,12 @@ bool is_pending(const Settings& settings, const BranchFiles& files, const Migrat
   return files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
 }
 
-// Statements that break old code before the deployment and new code after it, so that no choice of stage helps.
+// Statements that break running code where they are, and for which split has a recipe.
 void find_breaking_changes(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
                            std::vector<Problem>& problems) {
-  static constexpr std::array<std::string_view, 4> kRules = {"add-not-null-column", "drop-not-null-column",
-                                                             "rename-column", "rename-table"};
+  static constexpr auto kRules =
+      std::to_array<std::string_view>({"add-not-null-column", "default-dropped-at-once", "drop-not-null-column",
+                                       "rename-column", "rename-table", "set-not-null"});
   LintOptions options;
   options.dialect = dialect_of(settings);
   options.stages = settings.stages;

@@ -281,6 +281,13 @@ class CheckTest(unittest.TestCase):
                 done = repository.check()
                 self.assertEqual(done.code, 0, done.out + done.err)
 
+    def test_a_stage_marker_does_not_hide_what_breaks_old_inserts(self) -> None:
+        repository = self.repository(m0001_users=USERS)
+        change = "ALTER TABLE users ADD level int NOT NULL DEFAULT 0;\nALTER TABLE users ALTER level DROP DEFAULT;"
+        repository.branch(m0002_level="-- syzygy:stage pre_deploy\n" + change)
+        done = repository.check("--output", "json")
+        self.assertEqual([problem["reason"] for problem in json.loads(done.out)["problems"]], ["NEEDS_SPLIT"])
+
     def test_an_ignore_comment_accepts_a_breaking_change(self) -> None:
         repository = self.repository(m0001_users=USERS)
         repository.branch(m0002_rename="-- syzygy:ignore rename-table because no code uses it\nALTER TABLE users RENAME TO people;")

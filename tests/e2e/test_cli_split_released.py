@@ -118,6 +118,15 @@ class ReleasedFilesTest(SplitFilesTest):
         self.assertEqual(self.values("code"), copies)
         self.assertNotIn(None, copies)
 
+    def test_healthy_using_with_a_volatile_function_of_the_user(self) -> None:
+        self.pre_deploy("volatile")
+        self.execute("CREATE FUNCTION token() RETURNS uuid LANGUAGE sql AS 'SELECT gen_random_uuid()'")
+        (definition,) = self.column("SELECT pg_get_functiondef('syzygy_items_code_sync'::regproc)")
+        self.execute(definition.replace("gen_random_uuid()", "token()"))
+        copies = self.values("code_syzygy_new")
+        self.finish()
+        self.assertEqual(self.values("code"), copies)
+
     def test_quoted_names(self) -> None:
         table = '"My Shop"."Order Items"'
         self.pre_deploy("quoted", f"INSERT INTO {table} VALUES (1, 10)")

@@ -150,6 +150,17 @@ class VerificationTest(SplitFilesTest):
         self.assertEqual(self.values("id", "audit"), [1, 2])
         self.assertEqual(self.values("qty"), [10, 20])
 
+    def test_guard_stops_on_a_trigger_that_copies_rows_by_position(self) -> None:
+        history = (
+            "CREATE TABLE history (LIKE items);\n"
+            "CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO history SELECT NEW.*; RETURN NEW; END';\n"
+            "CREATE TRIGGER keep_history AFTER INSERT ON items FOR EACH ROW EXECUTE FUNCTION keep();\n"
+        )
+        self.split(WIDEN, base=ITEMS + ROWS + history)
+        self.assertIn("keep_history", self.migrate("--pre-deploy", code=STEP_FAILED))
+        self.execute("INSERT INTO items VALUES (3, 30, 'c')")
+        self.assertEqual(self.values("qty", "history"), [30])
+
     def test_lint_accepts_verified_swaps(self) -> None:
         self.split(WIDEN + RENAME, "--bridge-renames")
         findings = json.loads(syzygy("lint", str(self.dir), "--output", "json").out)["findings"]

@@ -272,6 +272,24 @@ TEST(Recipes, WhatAFillUsesIsDroppedAfterItsLastUse) {
               AllOf(post_deploy("DROP TRIGGER"), HasSubstr("DROP FUNCTION f(int)")));
 }
 
+TEST(Recipes, AFillIsProtectedWheneverTheFileIsSplit) {
+  const std::string table = "CREATE TABLE t (a int)";
+  const std::string fill = "ALTER TABLE t ADD c int; UPDATE t SET c = a;";
+  EXPECT_THAT(files_of(table, fill), ElementsAre());
+  EXPECT_THAT(files_of(table, fill + "CREATE INDEX ON t (c)").back(), post_deploy("DROP TRIGGER"));
+  EXPECT_THAT(files_of(table, "CREATE TABLE u AS TABLE t; CREATE INDEX ON t (a)"), refusal("would read table t"));
+  EXPECT_THAT(
+      files_of(table, "ALTER TABLE t ADD c bool DEFAULT true; ALTER TABLE t ALTER c SET DEFAULT false; DROP TABLE u"),
+      refusal("--stage post_deploy"));
+}
+
+TEST(Recipes, TheViewOfARenamedTableMustNotBeInTheWay) {
+  const std::string rename = "ALTER TABLE t RENAME TO u;";
+  EXPECT_THAT(files_of("CREATE TABLE t (a int)", rename + "CREATE TABLE t (b int)"), refusal("reusing that name"));
+  EXPECT_THAT(files_of("CREATE TABLE t (a int)", rename + "ALTER TABLE u ALTER a TYPE bigint"),
+              refusal("column's type"));
+}
+
 TEST(Recipes, IndependentSubcommandsMayChangePlaces) {
   const std::string table =
       "CREATE TABLE t (a int CONSTRAINT f REFERENCES r ON DELETE CASCADE, k int PRIMARY KEY, n int NOT NULL)";

@@ -45,16 +45,22 @@ std::string Bridge::remove() const { return drop_triggers() + ";\nALTER TABLE " 
 
 Validation Bridge::verification(std::string_view also) const {
   const std::string update = fmt::format("UPDATE {} SET {} WHERE NOT ({});", table, backfill, condition);
-  return {.table = table,
-          .name = constraint,
-          .check = "(" + condition + (also.empty() ? "" : " AND ") + std::string(also) + ")",
-          .hint = fmt::format(
-              "No data was lost: column {0} and trigger function {1} remain, and the application can still write. "
-              "{3}Correct any values that the migration rejects, run the following, then rerun the migration.\n"
-              "{4}\n"
-              "To abandon the change, replace the remaining files of this split with:\n"
-              "DROP FUNCTION {1}() CASCADE; ALTER TABLE {2} DROP COLUMN {0};",
-              column, function, table, caveat, repair.empty() ? update : repair)};
+  return {
+      .table = table,
+      .name = constraint,
+      .check = "(" + condition + (also.empty() ? "" : " AND ") + std::string(also) + ")",
+      .hint = fmt::format(
+          "No data was lost: column {0} and trigger function {1} remain, and the application can still write. "
+          "{2}Correct any values that the migration rejects, run the following, then rerun the migration.\n"
+          "{3}\n{4}",
+          column, function, caveat, repair.empty() ? update : repair, abandon_advice(table, column, function + "()"))};
+}
+
+std::string abandon_advice(std::string_view table, std::string_view column, std::string_view function) {
+  return fmt::format(
+      "To abandon the change of this column, replace its remaining statements in the split with:\n"
+      "DROP FUNCTION {} CASCADE; ALTER TABLE {} DROP COLUMN {};",
+      function, table, column);
 }
 
 std::string rename_repair(std::string_view table, std::string_view original, std::string_view copy) {

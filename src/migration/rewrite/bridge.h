@@ -38,6 +38,9 @@ struct Bridge {
   [[nodiscard]] Validation verification(std::string_view also = {}) const;
 };
 
+// Tells the operator how to remove a bridge. `function` includes its parentheses.
+std::string abandon_advice(std::string_view table, std::string_view column, std::string_view function);
+
 // How to reconcile the two columns of a rename, both of which the application may have written.
 std::string rename_repair(std::string_view table, std::string_view original, std::string_view copy);
 std::string rename_caveat(std::string_view original, std::string_view copy);

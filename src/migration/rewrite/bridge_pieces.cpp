@@ -68,10 +68,8 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
                                          const std::string& guard, const Bridge& bridge, const Validation& verification,
                                          std::string finish) const {
   Piece backfill = backfill_piece(action, {bridge.table, bridge.backfill, "NOT (" + bridge.condition + ")"});
-  backfill.text.insert(0, as_comment("This can be rerun. If it fails, the application can still write. To abandon the "
-                                     "change, replace the\nremaining files of this split with:\nDROP FUNCTION " +
-                                     bridge.function + "() CASCADE; ALTER TABLE " + bridge.table + " DROP COLUMN " +
-                                     bridge.column + ";"));
+  backfill.text.insert(0, as_comment("This can be rerun. If it fails, the application can still write.\n" +
+                                     abandon_advice(bridge.table, bridge.column, bridge.function + "()")));
   // The down migration restores the verified bridge after the author's statements have restored the column.
   const std::string restore = bridge.install() + ";\nUPDATE " + bridge.table + " SET " + bridge.backfill + ";\n" +
                               verification.add() + ";\n" + verification.validate();

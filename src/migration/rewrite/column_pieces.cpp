@@ -262,7 +262,7 @@ Rewriter::Treated Rewriter::drop_default(const Action& action, const JudgedActio
   if (added == nullptr) return std::nullopt;
   // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
   const bool bridged = added->action.not_null && !added->action.fills_itself;
-  const bool fills_nullable = has_post_stage_ && added->action.fills_itself && is_pre(judged);
+  const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(judged);
   if (!bridged && !fills_nullable) return std::nullopt;
   auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();

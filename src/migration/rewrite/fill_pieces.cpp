@@ -90,7 +90,7 @@ bool drops_sequence_or_function(std::span<const Meaning> migration) {
 }  // namespace
 
 Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judged) {
-  if (!has_post_stage_ || action.columns.empty()) return std::nullopt;
+  if (!staged_ || action.columns.empty()) return std::nullopt;
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
   if (meaning_->actions.size() > 1) {
     if (!is_pre(judged) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
@@ -173,10 +173,25 @@ Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judge
   return pieces;
 }
 
-// Until the deployment has ended, a row without a value gets the one from the UPDATE, not the new default.
+// The original statement gives the new default to none of the rows that old code inserts.
 Rewriter::Treated Rewriter::set_default(const Action& action) {
-  if (!filled_.contains(apart_key(action.object, action.part)) || !begins_with("ALTER")) return std::nullopt;
-  auto set = as_written(Stage::kPostDeploy, action);
+  if (!staged_ || !begins_with("ALTER")) return std::nullopt;
+  const Added* added = added_column(action.object, action.part);
+  std::optional<Stage> stage = Stage::kPostDeploy;  // of a filled column: until then, rows get the UPDATE's value
+  if (!filled_.contains(apart_key(action.object, action.part))) {
+    if (added == nullptr || !added->action.fills_itself) {
+      notes_.push_back(place_ + ": the new default of " + described(action) + " also applies to what old code inserts");
+      return std::nullopt;
+    }
+    stage = options_.unclear;
+  }
+  if (!stage) {
+    return refuse("SPLIT_STAGE_NEEDED",
+                  "gives " + described(action) +
+                      " one default for existing rows and another for new ones. Pass --stage pre_deploy if rows "
+                      "inserted during the deployment count as new, or --stage post_deploy if they count as existing");
+  }
+  auto set = as_written(*stage, action);
   if (!set) return not_taken_apart();
   return Pieces{std::move(*set)};
 }

@@ -68,16 +68,17 @@ std::string described(const Action& action);
 class Rewriter {
  public:
   // All by reference. `schema` is the database before the migration, `directory` what the earlier migrations alone
-  // reveal of it, `own` Migration::schema. `has_post_stage`: part of the migration will run after the deployment.
+  // reveal of it, `own` Migration::schema. `staged`: the result has several parts, between which the application
+  // writes.
   Rewriter(const SplitOptions& options, const Schema& schema, const Schema& directory, const std::string& own,
-           std::span<const Meaning> migration, bool has_post_stage, std::vector<std::string>& notes)
+           std::span<const Meaning> migration, bool staged, std::vector<std::string>& notes)
       : options_(options),
         schema_(schema),
         initial_(schema),
         directory_(directory),
         own_(own),
         migration_(migration),
-        has_post_stage_(has_post_stage),
+        staged_(staged),
         notes_(notes) {
     schema_.begin_migration();
   }
@@ -185,7 +186,7 @@ class Rewriter {
   const Schema& directory_;
   std::string own_;  // empty once the migration has set another search_path
   std::span<const Meaning> migration_;
-  bool has_post_stage_;
+  bool staged_;
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
   // Its columns and indexes on tables in use that come in files of their own: in a later one they are not new any more.

@@ -72,6 +72,11 @@ constexpr const char* kFiredTriggers =
 constexpr const char* kTriggerOrder =
     R"(SELECT format('trigger %I would not fire between the triggers that copy the column', tgname) FROM pg_trigger JOIN part ON tgrelid = id
       WHERE tgtype & 3 = 3 AND tgname !~ '^[!~]syzygy_' AND ascii(tgname) NOT BETWEEN ascii('"') AND ascii('}}'))";
+constexpr const char* kPositionalTriggers =
+    R"(SELECT format('trigger %I copies whole rows by position, which an added column breaks', tgname)
+      FROM pg_trigger JOIN part ON tgrelid = id JOIN pg_proc ON pg_proc.oid = tgfoid
+      WHERE tgenabled <> 'D' AND tgname !~ '^[!~]?syzygy_'
+        AND prosrc ~* '(select|values[[:space:]]*[(]|,)[[:space:]]*(new|old)[.][*]')";
 constexpr const char* kUnsupportedColumn =
     R"(SELECT 'the column is generated or inherited' FROM col WHERE attgenerated <> '' OR (attrelid = {table}::regclass AND attinhcount > 0))";
 constexpr const char* kPartitionKey =
@@ -190,7 +195,9 @@ std::string guard_sql(const Preconditions& preconditions, const std::vector<std:
   const Conversion& conversion = preconditions.conversion;
   for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
   add(kFiredTriggers, accepted_triggers);
-  if (recipe != Recipe::kDefault) add(kTriggerOrder);
+  if (recipe != Recipe::kDefault) {
+    for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
+  }
   if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
     for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);
   }

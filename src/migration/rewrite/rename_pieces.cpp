@@ -88,6 +88,18 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
                       "change only what the code calls it; or let both names work for a release: --bridge-renames "
                       "renames it and puts a view under the old name, which the post-deploy half drops");
   }
+  const bool name_reused = any_later(action.object, [](const Action& later) {
+    return later.kind == ActionKind::kCreate || later.kind == ActionKind::kReplace;
+  });
+  const bool retyped = any_later({action.object.kind, action.object.schema, action.new_name},
+                                 [](const Action& later) { return later.kind == ActionKind::kAlterColumnType; });
+  if (name_reused || retyped) {
+    return refuse(
+        "SPLIT_REFUSED",
+        "renames " + describe(action.object) + ", and a view under the old name would keep the migration from " +
+            (name_reused ? "reusing that name" : "changing a column's type") +
+            ". Do that in a later release, or leave the file unsplit and give it a stage with -- syzygy:stage");
+  }
   const std::string table = table_of(action);
   const std::string renamed = name_beside(action, action.new_name);
   const std::string view = "CREATE VIEW " + table + " AS SELECT * FROM " + renamed;
@@ -167,7 +179,8 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   const std::string limits = fmt::format(
       "Until the post-deploy migrations, column {1} is a copy of {0} without its indexes, constraints and default.\n"
       "Searching by {1} can be slow, and ON CONFLICT ({1}) fails.\n"
-      "An INSERT with an explicit NULL for {1} stores the default of {0}, if it has one.",
+      "An INSERT with an explicit NULL for {1} stores the default of {0}, if it has one.\n"
+      "SET {1} = DEFAULT writes NULL.",
       old_name, bridge.column);
   const std::string privileges =
       ";\n" +

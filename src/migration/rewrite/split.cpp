@@ -90,8 +90,9 @@ class Splitter {
     judged_ = judge(effects_, migration_.up.no_transaction, options_.stages.new_constraint, after);
     if (options_.dialect == Dialect::kSqlite && migration_.up.no_transaction) return as_a_whole();
     if (auto cut = cut_into_pieces(has_post_stage()); !cut) return std::unexpected(cut.error());
-    // A recipe has added a post-deploy stage, and some statements are treated differently if there is one.
-    if (!has_post_stage() && std::ranges::count(pieces_, Stage::kPostDeploy, &Piece::stage) > 0) {
+    // Once the file is rewritten, the application writes between its parts, and some statements need protection from
+    // that.
+    if (!has_post_stage() && rewritten_) {
       if (auto cut = cut_into_pieces(true); !cut) return std::unexpected(cut.error());
     }
     if (auto apart = check_columns(); !apart) return std::unexpected(apart.error());
@@ -251,10 +252,10 @@ class Splitter {
     return stage;
   }
 
-  Result<void> cut_into_pieces(bool with_post_stage) {
+  Result<void> cut_into_pieces(bool staged) {
     pieces_.clear();
     notes_.clear();
-    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, with_post_stage, notes_);
+    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, staged, notes_);
     const auto [rebuild, rebuilt] = rebuilding();
     std::optional<Stage> of_rebuild;
     for (std::size_t i = up_.first; i < up_.last; ++i) {
@@ -528,7 +529,7 @@ class Splitter {
   // Rows that are copied into a new table before the deployment lack what old code writes until it has ended.
   [[nodiscard]] Result<void> check_snapshots() const {
     if (options_.unclear == Stage::kPreDeploy || options_.organize) return {};
-    if (std::ranges::count(pieces_, Stage::kPostDeploy, &Piece::stage) == 0) return {};
+    if (!rewritten_ && !has_post_stage()) return {};
     for (const Piece& piece : pieces_) {
       if (piece.stage != Stage::kPreDeploy || piece.neutral || !piece.text.empty()) continue;
       for (const ObjectName& name : piece.meaning.names) {
@@ -584,7 +585,7 @@ class Splitter {
                           place(later.statement) +
                           "), which is pre_deploy, and that is not known to be harmless: " + why +
                           ". Put the later one into a migration of its own before this one, if it does not need this "
-                          "one's effect, or say which stage all of it is with -- syzygy:stage");
+                          "one's effect, or leave the file unsplit and give it a stage with -- syzygy:stage");
       }
     }
     return {};

@@ -21,7 +21,7 @@ const Rule kUnverifiedSwap{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
-    .triggers = "The last file of a type change or bridged rename that syzygy split 0.1.0 wrote.",
+    .triggers = "The last file of a type change or bridged rename that an earlier syzygy split wrote.",
     .why =
         "The copy can miss rows: those hidden by row-level security, stored in child tables, changed by a later "
         "trigger, or written by a replication session. The file drops the only correct values without noticing.",

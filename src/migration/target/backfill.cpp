@@ -9,6 +9,7 @@
 
 #include "base/sha256.h"
 #include "base/shown.h"
+#include "migration/rewrite/bridge.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/target/guarded_target.h"
 
@@ -52,7 +53,7 @@ Sql<Lies> look_how_it_lies(Driver& db, const std::string& table) {
 struct SideEffects {
   std::string triggers;  // of the application, that it fires
   bool rows_hidden = false;
-  std::string bridge_removal;  // SQL that removes the helper column and its triggers; empty if it has none
+  std::string bridge_removal;  // how to remove the helper column and its triggers; empty if it has none
 };
 
 Sql<SideEffects> read_side_effects(Driver& db, const Backfill& backfill) {
@@ -71,10 +72,7 @@ where not tgisinternal and tgrelid in
   if (!rows) return std::unexpected(rows.error());
   const Row& row = rows->front();
   SideEffects effects{row[0], row[1] == "t", {}};
-  if (!row[2].empty()) {
-    effects.bridge_removal =
-        "DROP FUNCTION " + row[2] + " CASCADE; ALTER TABLE " + backfill.table + " DROP COLUMN " + column + ";";
-  }
+  if (!row[2].empty()) effects.bridge_removal = abandon_advice(backfill.table, column, row[2]);
   return effects;
 }
 
@@ -205,9 +203,8 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
                        {"target_batch_before_commit", "target_batch_after_commit"}, progress, stop, body, &waiting);
     auto* const failed = stopped ? std::get_if<StepFailed>(&*stopped) : nullptr;
     if (failed != nullptr && !effects.bridge_removal.empty()) {
-      failed->message += "\nA helper column and its trigger remain on " + backfill.table +
-                         ". To abandon the change, replace the remaining files of this split with:\n" +
-                         effects.bridge_removal;
+      failed->message +=
+          "\nA helper column and its trigger remain on " + backfill.table + ". " + effects.bridge_removal;
     }
     return stopped;
   };

@@ -18,8 +18,9 @@ namespace {
 
 // What the live database says about a swap.
 struct SwapState {
-  std::string function_body;
-  std::string type;  // of the copy
+  std::string conversion;  // the expression in the trigger function
+  bool varies = false;     // evaluating it again gives other values
+  std::string type;        // of the copy
   bool can_truncate = false;
   bool array = false;
   bool rows_hidden = false;
@@ -50,7 +51,20 @@ where is_copy)",
                                     "column " + swap.copy + " of " + swap.table + " does not exist", "42703", 0});
   }
   const Row& row = rows->front();
-  return SwapState{row[0], row[1], row[2] == "t", row[3] == "t", row[4] == "t", row[5]};
+  SwapState state{.conversion = read_legacy_conversion(row[0]).value_or(swap.original + "::" + row[1]),
+                  .type = row[1],
+                  .can_truncate = row[2] == "t",
+                  .array = row[3] == "t",
+                  .rows_hidden = row[4] == "t",
+                  .later_triggers = row[5]};
+  const Conversion conversion = analyze_conversion(Schema(), {}, state.conversion, state.type);
+  state.varies = conversion.varies;
+  for (const std::string& function : conversion.functions) {
+    auto found = db.query("select 1 from pg_catalog.pg_proc where proname = $1 and provolatile = 'v'", {function});
+    if (!found) return std::unexpected(found.error());
+    state.varies = state.varies || !found->empty();
+  }
+  return state;
 }
 
 struct Comparison {
@@ -62,10 +76,8 @@ struct Comparison {
 Comparison compare_columns(const LegacySwap& swap, const SwapState& state) {
   if (!swap.converts)
     return {swap.original, same_value(swap.copy, swap.original), rename_caveat(swap.original, swap.copy)};
-  const std::string plain_cast = swap.original + "::" + state.type;
-  const std::string expression = read_legacy_conversion(state.function_body).value_or(plain_cast);
-  if (analyze_conversion(Schema(), {}, expression, state.type).varies) {
-    // Evaluating it again gives other values, so only a missing value can be detected.
+  const std::string& expression = state.conversion;
+  if (state.varies) {  // only a missing value can be detected
     return {expression, fmt::format("({} IS NOT NULL OR ({}) IS NULL)", swap.copy, expression)};
   }
   Comparison comparison{expression, same_value(swap.copy, "(" + expression + ")::" + state.type)};
