@@ -10,14 +10,19 @@ from .compare import Difference
 from .servers import Servers
 from .trial import Result, Verdict, run_case
 
+# A PostgreSQL backend gets slower with every trigger function that it has ever run, so long runs start fresh servers.
+_CASES_PER_SERVER = 250
+
 
 def run_cases(seed: int, count: int, jobs: int = 1, kinds: str = "") -> list[Result]:
     """Cases 0 to count - 1, or those of them whose kind starts with `kinds`. The results do not depend on `jobs`."""
+    size = min(_CASES_PER_SERVER, -(-count // jobs))
+    shares = [range(first, min(first + size, count)) for first in range(0, count, size)]
     if jobs == 1:
-        return _run_share(seed, range(count), kinds)
+        return [result for share in shares for result in _run_share(seed, share, kinds)]
     with ProcessPoolExecutor(jobs) as pool:
-        shares = [pool.submit(_run_share, seed, range(job, count, jobs), kinds) for job in range(jobs)]
-        return sorted((result for share in shares for result in share.result()), key=lambda result: result.number)
+        futures = [pool.submit(_run_share, seed, share, kinds) for share in shares]
+        return [result for future in futures for result in future.result()]
 
 
 def _run_share(seed: int, numbers: range, kinds: str) -> list[Result]:
