@@ -188,6 +188,18 @@ TEST(Recipes, ACopiedColumnIsDroppedOnlyAfterVerification) {
                   AllOf(post_deploy("AND convalidated"), testing::EndsWith("$syzygy$;\n ALTER TABLE t DROP a;\n"))));
 }
 
+TEST(Recipes, AReplacementFollowsItsDelayedDrop) {
+  EXPECT_THAT(
+      files_of("CREATE TABLE t (v int, d int CONSTRAINT f REFERENCES u ON DELETE CASCADE)",
+               "ALTER TABLE t ALTER v TYPE bigint, DROP CONSTRAINT f, ADD CONSTRAINT f FOREIGN KEY (d) REFERENCES u"),
+      testing::Contains(AllOf(post_deploy("DROP CONSTRAINT f;"), HasSubstr("ADD CONSTRAINT f FOREIGN"))));
+}
+
+TEST(Recipes, ABackfillAvoidsTheNamesOfColumnsThatAreDroppedLater) {
+  EXPECT_THAT(files_of("CREATE TABLE t (page int)", std::string("ALTER TABLE t DROP page;") + kVolatileDefault),
+              testing::Contains(pre_deploy("syzygy_page bigint")));
+}
+
 TEST(Recipes, AnUpdateThatCannotBeKeptCurrentNeedsAStage) {
   const std::string table = "CREATE TABLE t (id int)";
   const std::string update = "UPDATE t AS x SET org = u.org FROM u WHERE u.id = x.id OR u.id = 0";

@@ -59,7 +59,8 @@ Bridge Rewriter::bridge_for(const Action& action, const std::string& column, con
 
 Piece Rewriter::backfill_piece(const Action& action, const Backfill& backfill) const {
   const bool clash = std::ranges::any_of(kBackfillVariables, [&](std::string_view name) {
-    return action.part == name || action.new_name == name || schema_.column(action.object, name) != nullptr;
+    return action.part == name || action.new_name == name || schema_.column(action.object, name) != nullptr ||
+           initial_.column(action.object, name) != nullptr;
   });
   return outside(pre(1, backfill_sql(backfill, clash)));
 }

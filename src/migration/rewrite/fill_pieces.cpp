@@ -142,7 +142,7 @@ Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judge
     }
     if (can_derive(action, conversion)) {
       Treated derived = derive_column(action, *value, conversion);
-      if (derived || !options_.unclear) return derived;
+      if (derived || options_.unclear != Stage::kPostDeploy) return derived;
     }
   }
 
@@ -221,7 +221,7 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
                                     .column = name,
                                     .conversion = conversion};
   auto guard = guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
-                         "Pass --stage pre_deploy to run the UPDATE as written, before and after the deployment");
+                         "Pass --stage post_deploy to fill the column only after the deployment");
   if (!guard) return std::unexpected(guard.error());
 
   const std::string column = sql_name(name);

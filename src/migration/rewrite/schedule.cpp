@@ -197,6 +197,30 @@ std::size_t round_after(const Piece& earlier, const Piece& piece) {
   return earlier.outside && !piece.outside ? next : earlier.round;
 }
 
+void follow_earlier_pieces(std::vector<Piece>& pieces) {
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    for (std::size_t j = 0; j < i; ++j) {
+      if (pieces[j].setting || pieces[j].stage != pieces[i].stage) continue;
+      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i]));
+    }
+  }
+}
+
+// Puts each delayed piece in the round of the piece that follows it. Returns whether any moved.
+bool delay_to_users(std::vector<Piece>& pieces) {
+  bool moved = false;
+  for (std::size_t i = pieces.size(); i-- > 1;) {
+    Piece& piece = pieces[i - 1];
+    const Piece& user = pieces[i];
+    if (!piece.delayed || piece.round >= user.round || user.stage != piece.stage || user.setting || user.scans)
+      continue;
+    if (!must_precede(piece, user)) continue;
+    piece.round = user.round;
+    moved = true;
+  }
+  return moved;
+}
+
 }  // namespace
 
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
@@ -251,20 +275,11 @@ void assign_stages(std::vector<Piece>& pieces) {
 
 void assign_rounds(std::vector<Piece>& pieces) {
   move_delayed(pieces);
-  for (std::size_t i = 0; i < pieces.size(); ++i) {
-    for (std::size_t j = 0; j < i; ++j) {
-      if (pieces[j].setting || pieces[j].stage != pieces[i].stage) continue;
-      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i]));
-    }
-  }
-  for (std::size_t i = pieces.size(); i-- > 0;) {
-    create_with_first_use(pieces, i);
-    if (!pieces[i].delayed || i + 1 == pieces.size()) continue;
-    const Piece& user = pieces[i + 1];
-    if (user.stage == pieces[i].stage && !user.setting && !user.scans && must_precede(pieces[i], user)) {
-      pieces[i].round = user.round;
-    }
-  }
+  follow_earlier_pieces(pieces);
+  // A piece that is delayed takes everything that depends on it along.
+  for (std::size_t passes = 0; passes < pieces.size() && delay_to_users(pieces); ++passes)
+    follow_earlier_pieces(pieces);
+  for (std::size_t i = pieces.size(); i-- > 0;) create_with_first_use(pieces, i);
 }
 
 }  // namespace syzygy
