@@ -327,6 +327,22 @@ TEST(Recipes, IndexesKeepTheOrderThatDecidesWhichOneIsUsed) {
       refusal("depend on index old"));
 }
 
+TEST(Recipes, AForeignKeyFollowsTheDropOfTheIndexThatItMustNotUse) {
+  EXPECT_THAT(
+      files_of(
+          "CREATE TABLE s (id int); CREATE UNIQUE INDEX old ON s (id); CREATE TABLE t (id int)",
+          "DROP INDEX old; ALTER TABLE s ADD PRIMARY KEY (id); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES s (id)"),
+      ElementsAre(post_deploy("PRIMARY KEY"), post_deploy("DROP INDEX"), post_deploy("FOREIGN KEY"),
+                  post_deploy("VALIDATE")));
+}
+
+TEST(Recipes, AnIsolationLevelThatCannotBeSetIsRefused) {
+  SplitOptions options;
+  options.unclear = Stage::kPreDeploy;
+  EXPECT_THAT(files_of("", "BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; UPDATE t SET a = 1; COMMIT", options),
+              refusal("no-transaction"));
+}
+
 TEST(Recipes, ABlockCommentWithABlankLineStaysWhole) {
   const std::string comment = "/*\n  Warnings\n\n  - x\n*/\n";
   EXPECT_THAT(

@@ -59,6 +59,7 @@ struct Piece {
   std::string sql;
   Meaning meaning;
   Footprint footprint;
+  ObjectName replaces_key_of;  // it drops a unique index of this table, and the migration adds an equal key
   std::size_t round = 0;
 };
 

@@ -58,21 +58,26 @@ bool commute(const Piece& earlier, const Piece& later) {
 }
 
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
-bool may_bind_to_dropped_index(const std::vector<Piece>& pieces, const Action& drop, const Piece& later,
-                               const Schema& before) {
-  const KnownIndex* index = drop.kind == ActionKind::kDrop ? before.index(drop.object) : nullptr;
-  if (index == nullptr || !index->unique) return false;
-  const auto references = [&](const Action& action) { return same_object(action.other, index->table); };
-  const auto replaces = [&](const Action& action) {
-    return is_key(action) && same_object(action.on.name.empty() ? action.object : action.on, index->table) &&
-           std::ranges::is_permutation(action.columns, index->columns);
-  };
-  return std::ranges::any_of(later.meaning.actions,
-                             [&](const Action& action) {
-                               return references(action) || std::ranges::any_of(action.parts, references);
-                             }) &&
-         std::ranges::any_of(pieces,
-                             [&](const Piece& piece) { return std::ranges::any_of(piece.meaning.actions, replaces); });
+bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
+  const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
+  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.meaning.actions, [&](const Action& action) {
+    return references(action) || std::ranges::any_of(action.parts, references);
+  });
+}
+
+void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
+  for (Piece& drop : pieces) {
+    const Action& dropped = drop.meaning.actions.front();
+    const KnownIndex* index = dropped.kind == ActionKind::kDrop ? before.index(dropped.object) : nullptr;
+    if (index == nullptr || !index->unique) continue;
+    const auto replaces = [&](const Action& action) {
+      return is_key(action) && same_object(action.on.name.empty() ? action.object : action.on, index->table) &&
+             std::ranges::is_permutation(action.columns, index->columns);
+    };
+    for (const Piece& piece : pieces) {
+      if (std::ranges::any_of(piece.meaning.actions, replaces)) drop.replaces_key_of = index->table;
+    }
+  }
 }
 
 // A default has its column's type, so it changes when the converted column is swapped in.
@@ -113,7 +118,7 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
 
 // A statement that has no stage (COMMENT, ANALYZE) goes with the last one before it that it belongs together with;
 // where there is none (a table that is gone afterwards and keeps what others need), with those behind it. What is
-// created anew goes with the DROP before it.
+// recreated goes with the DROP before it.
 void place_neutral(std::vector<Piece>& pieces) {
   const auto is_of = [&](Stage stage) {
     return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral && one.stage == stage; });
@@ -192,8 +197,8 @@ std::size_t round_after(const Piece& earlier, const Piece& piece) {
   }
   // A validation or a unique index must see the rows as the migration has left them so far.
   const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
-  const bool may_adopt = piece.adopts && earlier.outside;
-  if (!reads_its_rows && !may_adopt && !must_precede(earlier, piece) && !annotates(piece, earlier)) return 0;
+  const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
+  if (!reads_its_rows && !picks_index && !must_precede(earlier, piece) && !annotates(piece, earlier)) return 0;
   return earlier.outside && !piece.outside ? next : earlier.round;
 }
 
@@ -238,10 +243,9 @@ const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) 
   return nullptr;
 }
 
-std::string why_not_after(const std::vector<Piece>& pieces, const Piece& earlier, const Piece& later,
-                          const Schema& before) {
+std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before) {
   const Action& first = earlier.meaning.actions.front();
-  if (may_bind_to_dropped_index(pieces, first, later, before)) {
+  if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
   if (commute(earlier, later)) return {};
@@ -267,7 +271,8 @@ bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
   });
 }
 
-void assign_stages(std::vector<Piece>& pieces) {
+void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
+  mark_replaced_keys(pieces, before);
   keep_defaults_with_swaps(pieces);
   keep_drops_with_replacements(pieces);
   place_neutral(pieces);

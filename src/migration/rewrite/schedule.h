@@ -12,7 +12,7 @@
 namespace syzygy {
 
 // Sets the stage of neutral pieces, and of those that must stay with the piece that replaces what they drop.
-void assign_stages(std::vector<Piece>& pieces);
+void assign_stages(std::vector<Piece>& pieces, const Schema& before);
 
 // Sets Piece::round, and may reorder independent pieces. Within a stage, rounds run in order; within a round, one
 // transaction runs first, then each piece that must run outside a transaction.
@@ -20,8 +20,7 @@ void assign_rounds(std::vector<Piece>& pieces);
 
 // Why `earlier`, a post-deploy piece, cannot run after `later`; empty if it can. `before`: the schema before the
 // migration.
-std::string why_not_after(const std::vector<Piece>& pieces, const Piece& earlier, const Piece& later,
-                          const Schema& before);
+std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before);
 
 // Whether everything that a repeated UPDATE uses still exists after the deployment. REQUIRES: assign_stages().
 bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat);

@@ -14,6 +14,7 @@
 #include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
+#include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/sqlite_replay.h"
@@ -102,7 +103,7 @@ class Splitter {
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
       piece.footprint = footprint_of(options_.dialect, {written}, {piece.meaning}, directory_);
     }
-    assign_stages(pieces_);
+    assign_stages(pieces_, schema_);
     drop_impossible_repeats();
     if (auto ordered = check_order(); !ordered) return std::unexpected(ordered.error());
     if (auto whole = check_copies(); !whole) return std::unexpected(whole.error());
@@ -113,7 +114,11 @@ class Splitter {
     if (auto closed = check_doors(); !closed) return std::unexpected(closed.error());
     if (auto whole = check_transaction(); !whole) return std::unexpected(whole.error());
     if (files_.empty()) return nothing("it only changes settings");
-    if (!rewritten_ && files_.size() == 1) {
+    const bool unchanged = !rewritten_ && files_.size() == 1;
+    if (!unchanged || needs_marker(files_.front().stage)) {
+      if (auto runs = check_isolation(); !runs) return std::unexpected(runs.error());
+    }
+    if (unchanged) {
       if (needs_marker(files_.front().stage)) return with_marker(files_.front().stage);
       const bool post = files_.front().stage == Stage::kPostDeploy;
       return nothing("every statement of it is " + std::string(to_string(files_.front().stage)) +
@@ -439,6 +444,17 @@ class Splitter {
     return {};
   }
 
+  // `migrate` has already queried the fence when it runs a file's first statement, which is too late for this one.
+  [[nodiscard]] Result<void> check_isolation() const {
+    for (std::size_t i = up_.first; i < up_.last && !migration_.up.no_transaction; ++i) {
+      if (!match_sql(up_.statements[i].text, "SET TRANSACTION ISOLATION LEVEL {level}")) continue;
+      return refuse(i, "SPLIT_REFUSED",
+                    "sets the isolation level, which cannot be changed in the transaction that migrate begins. Keep "
+                    "the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage");
+    }
+    return {};
+  }
+
   static constexpr const char* kLeftOpen = "until it has run more would be open than before or afterwards";
 
   [[nodiscard]] std::unexpected<Error> parted(std::size_t statement, std::size_t from, const char* harm) const {
@@ -569,7 +585,7 @@ class Splitter {
         continue;
       for (const Piece& later : pieces_) {
         if (later.neutral || later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
-        const std::string why = why_not_after(pieces_, earlier, later, schema_);
+        const std::string why = why_not_after(earlier, later, schema_);
         if (why.empty()) continue;
         if (earlier.statement == later.statement) {
           return refuse(earlier.statement, "SPLIT_ORDER",
