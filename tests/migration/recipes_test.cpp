@@ -336,6 +336,14 @@ TEST(Recipes, AForeignKeyFollowsTheDropOfTheIndexThatItMustNotUse) {
                   post_deploy("VALIDATE")));
 }
 
+TEST(Recipes, LintIsToldThatAColumnAddedInAnEarlierFileIsNew) {
+  const std::string table = "CREATE TABLE t (b int)";
+  const std::string check = "ALTER TABLE t ADD CONSTRAINT k CHECK (a > 1) NOT VALID";
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD a int UNIQUE; " + check).back(), HasSubstr("ignore new-check"));
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD a int; " + check + "; ALTER TABLE t DROP b").front(),
+              testing::Not(HasSubstr("ignore")));
+}
+
 TEST(Recipes, AnIsolationLevelThatCannotBeSetIsRefused) {
   SplitOptions options;
   options.unclear = Stage::kPreDeploy;

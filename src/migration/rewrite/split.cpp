@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "base/name.h"
@@ -653,6 +654,26 @@ class Splitter {
            Verdict::kPostDeploy;
   }
 
+  // Lint accepts a CHECK or a foreign key on new columns only if the same file adds them. Returns the rule that would
+  // report `constraint` because an earlier file adds them now; empty if there is none.
+  [[nodiscard]] std::string_view rule_misled_by_split(const Action& constraint, const File& file) const {
+    const bool check = constraint.constraint == ConstraintKind::kCheck;
+    if (file.stage != Stage::kPreDeploy || constraint.kind != ActionKind::kAddConstraint) return {};
+    if (constraint.columns.empty() || (!check && constraint.constraint != ConstraintKind::kForeignKey)) return {};
+    bool added_elsewhere = false;
+    for (const std::string& column : std::span(constraint.columns).first(check ? constraint.columns.size() : 1)) {
+      const auto adds_column = [&](const Action& one) {
+        return one.kind == ActionKind::kAddColumn && same_object(one.object, constraint.object) && one.part == column &&
+               (!check || constraint.null_passes || one.fills_itself);
+      };
+      const auto adds = [&](const Piece& piece) { return std::ranges::any_of(piece.meaning.actions, adds_column); };
+      if (std::ranges::none_of(pieces_, adds)) return {};
+      added_elsewhere |= std::ranges::none_of(file.pieces, [&](std::size_t index) { return adds(pieces_[index]); });
+    }
+    if (!added_elsewhere) return {};
+    return check ? "new-check" : "new-foreign-key";
+  }
+
   void write_up() {
     std::set<std::size_t> led;  // statements whose comments were written
     // They stay with the statement as its author wrote it; where there is none, with its first piece.
@@ -671,6 +692,10 @@ class Splitter {
         const Chunk& chunk = up_.chunks.statements[piece.statement];
         const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
         if (is_kept_unique(piece)) text += "-- syzygy:ignore new-unique because all that old code writes keeps it\n";
+        for (const Action& action : piece.meaning.actions) {
+          const std::string_view rule = rule_misled_by_split(action, file);
+          if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
+        }
         if (piece.text.empty()) {
           text += ended(chunk.text());
           continue;
