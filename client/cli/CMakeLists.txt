@@ -10,7 +10,7 @@ syzygy_library(syzygy_cli
   presence.cpp retyped.cpp sidecar.cpp sidecar_machine.cpp split.cpp status.cpp target_command.cpp vote.cpp wait.cpp words.cpp
   lint/catalogue.cpp lint/directory.cpp lint/explain.cpp lint/git.cpp lint/lint.cpp lint/output.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
-  syzygy_migration_target fmt::fmt Boost::json Boost::url
+  syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli)

@@ -4,13 +4,13 @@
 
 #include <stop_token>
 
+#include "applier/compare.h"
 #include "client/cli/commands.h"
 #include "client/cli/driver.h"
 #include "client/cli/exit_codes.h"
 #include "client/cli/migrations.h"
 #include "client/cli/signal_token.h"
 #include "client/cli/words.h"
-#include "migration/target/compare.h"
 
 namespace syzygy::cli {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <optional>
 
+#include "applier/compare.h"
+#include "applier/target.h"
 #include "base/plan.h"
 #include "client/cli/settings.h"
-#include "migration/target/compare.h"
-#include "migration/target/target.h"
 #include "syzygy/v1/syzygy.pb.h"
 
 namespace syzygy::cli {

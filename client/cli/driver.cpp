@@ -19,7 +19,7 @@
 #include "client/cli/retyped.h"
 #include "client/cli/vote.h"
 #include "client/cli/words.h"
-#include "migration/target/pacing.h"
+#include "db/pacing.h"
 
 namespace syzygy::cli {
 namespace {

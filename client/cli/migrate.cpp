@@ -1,6 +1,7 @@
 // syzygy migrate: the native applier, and --plan.
 #include <fmt/format.h>
 
+#include "applier/compare.h"
 #include "base/kill_point.h"
 #include "client/cli/commands.h"
 #include "client/cli/convert.h"
@@ -12,8 +13,7 @@
 #include "client/cli/retyped.h"
 #include "client/cli/stop_watch.h"
 #include "client/cli/words.h"
-#include "migration/target/compare.h"
-#include "migration/target/pacing.h"
+#include "db/pacing.h"
 
 namespace syzygy::cli {
 namespace {
@@ -178,7 +178,8 @@ class NativeRunner : public Runner {
                               std::size_t index, const StopWatch& stop, bool& outcome_stands) {
     tell(step.step.id.value, index, "");
     SYZYGY_KILL_POINT("applier.before_step");
-    const migration::ApplyOptions options{index + 1 == plan.steps.size()};
+    migration::ApplyOptions options{index + 1 == plan.steps.size()};
+    if (index > 0) options.predecessor = plan.steps[index - 1];
     migration::Backoff pauses(kLossPauseMin, kLossPauseMax);
     for (int losses = 0;;) {
       auto result =

@@ -6,12 +6,12 @@
 #include <memory>
 #include <vector>
 
+#include "applier/target.h"
 #include "base/result.h"
 #include "client/cli/commands.h"
 #include "client/cli/settings.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
-#include "migration/target/target.h"
 
 namespace syzygy::cli {
 

@@ -18,8 +18,8 @@
 #include "client/cli/words.h"
 #include "client/cpp/backoff.h"
 #include "client/cpp/next_move.h"
+#include "db/pacing.h"
 #include "migration/stage/unmatched.h"
-#include "migration/target/pacing.h"
 
 namespace syzygy::cli {
 namespace {

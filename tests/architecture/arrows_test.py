@@ -1,7 +1,8 @@
 """No #include goes against the arrows, and src/round stays pure: no clock, random number, thread, Asio, input or output.
 
-base <- {access, address, round};  {base, address} <- {store, migration};  {round, store} <- engine <- api <- transport <- daemon
-access <- {api, client/cli}.  client/cpp sees only proto and base; client/cli adds migration.  round and store meet only in engine and above it.
+base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
+base <- migration <- db <- history <- applier <- client/cli
+access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
 """
@@ -21,14 +22,17 @@ MAY_INCLUDE = {
     "src/address": {"address", "base"},
     "src/round": {"round", "base"},
     "src/store": {"store", "address", "base"},
-    "src/migration": {"migration", "address", "base"},
+    "src/migration": {"migration", "base"},
+    "src/db": {"db", "migration", "address", "base"},
+    "src/history": {"history", "db", "migration", "base"},
+    "src/applier": {"applier", "history", "db", "migration", "address", "base"},
     "src/engine": {"engine", "round", "store", "base"},
     "src/api": {"api", "access", "engine", "round", "base"},
     "src/notify": {"notify", "access", "api", "engine", "round", "store", "base"},
     "src/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},
-    "client/cli": {"client/cli", "client/cpp", "access", "migration", "address", "base", "syzygy"},
+    "client/cli": {"client/cli", "client/cpp", "access", "applier", "history", "db", "migration", "address", "base", "syzygy"},
 }
 
 # What has no place in the heart. The standard headers are those that come with a clock, a thread, or a way out.
@@ -78,7 +82,7 @@ def against_the_arrows(path: str, text: str) -> list[str]:
 
 # What each program is linked from. Two types of one name in it are one type to the linker, which takes the destructor of either.
 PROGRAMS = {
-    "syzygy": ("src/base", "src/access", "src/address", "src/migration", "client"),
+    "syzygy": ("src/base", "src/access", "src/address", "src/migration", "src/db", "src/history", "src/applier", "client"),
     "syzygyd": (
         "src/base",
         "src/access",
@@ -167,6 +171,9 @@ class Arrows(unittest.TestCase):
             ("src/engine/lane.cpp", '#include "api/service.h"'),
             ("src/api/service.cpp", '#include "store/store.h"'),
             ("src/migration/plan/plan.cpp", '#include "engine/engine.h"'),
+            ("src/migration/rules/linter.cpp", '#include "db/driver.h"'),
+            ("src/db/postgres/driver.cpp", '#include "history/ledger.h"'),
+            ("src/history/ledger.cpp", '#include "applier/target.h"'),
             ("client/cpp/session.cpp", '#include "migration/plan/plan.h"'),
             ("client/cli/main.cpp", '#include "round/round.h"'),
             ("daemon/main.cpp", '#include "client/cpp/client.h"'),

@@ -4,7 +4,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   return()
 endif()
 set(simulation barriers.cpp campaign.cpp checker.cpp client.cpp daemon.cpp database.cpp scenario.cpp shape.cpp shrink.cpp truth.cpp world.cpp)
-set(beside_the_engine syzygy_options syzygy_wire syzygy_client syzygy_migration_target)
+set(beside_the_engine syzygy_options syzygy_wire syzygy_client syzygy_applier)
 
 # A fifth of its time goes into small pieces of memory, unless they are kept at hand.
 set(small_pieces GLIBC_TUNABLES=glibc.malloc.tcache_count=1000)

@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "migration/target/compare.h"
+#include "applier/compare.h"
 #include "round/command.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/world.h"

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string_view>
 
-#include "migration/target/postgres_connect.h"
+#include "db/postgres/connect.h"
 
 namespace syzygy::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 Whoever holds a stale token changes nothing: a migration in a transaction begins by locking the fence's row where the claim is ours, and one
 outside holds the step lock of its session, and leaves a mark until it is done. The tables, the locks and the rules are those of
-``syzygy migrate`` (src/migration/target); what waits polls with short transactions and holds nothing open.
+``syzygy migrate`` (src/applier); what waits polls with short transactions and holds nothing open.
 """
 
 import random

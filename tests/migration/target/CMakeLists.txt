@@ -1,5 +1,5 @@
 add_library(migration_target_suite STATIC suite.cpp)
-target_link_libraries(migration_target_suite PUBLIC syzygy_options syzygy_migration_target syzygy_test_support
+target_link_libraries(migration_target_suite PUBLIC syzygy_options syzygy_applier syzygy_test_support
   SQLite::SQLite3 GTest::gtest)
 
 syzygy_test(migration_target_test WHOLE LABELS servers

@@ -5,7 +5,7 @@
 #include <thread>
 #include <tuple>
 
-#include "migration/target/compare.h"
+#include "applier/compare.h"
 #include "tests/migration/target/suite.h"
 
 namespace syzygy::migration {

@@ -1,5 +1,5 @@
 // compare_test.cpp - the table "Applier lost" of the protocol, row by row.
-#include "migration/target/compare.h"
+#include "applier/compare.h"
 
 #include <gtest/gtest.h>
 

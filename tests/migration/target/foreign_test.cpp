@@ -1,7 +1,7 @@
 // foreign_test.cpp - other tools' tables, as they create them themselves.
-#include "migration/target/foreign.h"
+#include "history/foreign.h"
 
-#include "migration/target/ledger.h"
+#include "history/ledger.h"
 #include "tests/migration/target/suite.h"
 
 namespace syzygy::migration {

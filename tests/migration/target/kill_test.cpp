@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "migration/target/compare.h"
+#include "applier/compare.h"
 #include "tests/migration/target/suite.h"
 #include "tests/paths.h"
 

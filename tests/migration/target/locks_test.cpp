@@ -4,8 +4,8 @@
 #include <string>
 #include <thread>
 
-#include "migration/target/postgres_watch.h"
-#include "migration/target/table_locks.h"
+#include "db/postgres/watch.h"
+#include "db/table_locks.h"
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 

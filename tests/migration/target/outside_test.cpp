@@ -4,8 +4,8 @@
 #include <string>
 #include <thread>
 
+#include "applier/compare.h"
 #include "migration/rewrite/backfill.h"
-#include "migration/target/compare.h"
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 

@@ -10,8 +10,8 @@
 #include <fstream>
 #include <thread>
 
-#include "migration/target/compare.h"
-#include "migration/target/postgres_connect.h"
+#include "applier/compare.h"
+#include "db/postgres/connect.h"
 #include "tests/migration/target/suite.h"
 #include "tests/support/postgres.h"
 #include "tests/support/slowness.h"

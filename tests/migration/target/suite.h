@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/target/target.h"
+#include "applier/target.h"
 
 namespace syzygy::migration {
 

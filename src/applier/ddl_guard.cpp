@@ -1,0 +1,63 @@
+// ddl_guard.cpp - installs, reads and removes the DDL guard.
+#include <utility>
+
+#include "applier/guarded_target.h"
+
+namespace syzygy::migration {
+
+Result<std::string> GuardedTarget::ddl_guard_script(const DdlGuard& guard) {
+  std::string script = db_->ddl_guard_script(guard);
+  if (!script.empty()) return script;
+  return failure(ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
+                 describe() + " has no event triggers: only PostgreSQL can look at the token of a wrapped tool.");
+}
+
+Result<DdlGuard> GuardedTarget::ddl_guard() {
+  return reading<DdlGuard>("look for the guard of DDL", [&] { return db_->read_ddl_guard(); });
+}
+
+Result<void> GuardedTarget::change_ddl_guard(const std::string& script, const AuditEntry& entry) {
+  std::optional<Error> refused;
+  auto done = reading<bool>("change the guard of DDL", [&]() -> Sql<bool> {
+    if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
+    if (auto run = db_->execute(script); !run) {
+      if (run.error().kind != SqlError::Kind::kRights) return std::unexpected(run.error());
+      refused =
+          Error{ErrorCode::kPermissionDenied,
+                "GUARD_NEEDS_SUPERUSER",
+                describe() + ": this role may not make or remove an event trigger, only a superuser may (" +
+                    run.error().words +
+                    "). Give --database a superuser's URL, or let a superuser run what this prints: syzygy guard " +
+                    "install --print.",
+                {},
+                std::nullopt};
+      db_->rollback();
+      return false;
+    }
+    if (auto written = ledger_.write_audit(entry); !written) return std::unexpected(written.error());
+    if (auto committed = db_->commit(); !committed) return std::unexpected(committed.error());
+    return true;
+  });
+  if (!done) return std::unexpected(done.error());
+  if (refused) return std::unexpected(*refused);
+  return {};
+}
+
+Result<void> GuardedTarget::install_ddl_guard(const DdlGuard& guard, std::string_view who, std::string_view reason) {
+  auto script = ddl_guard_script(guard);
+  if (!script) return std::unexpected(script.error());
+  return change_ddl_guard(*script, {"guard", StepId{}, "installed, mode " + std::string(to_string(guard.mode)),
+                                    std::string(who), std::string(reason), Instant{}, Token{}});
+}
+
+Result<bool> GuardedTarget::remove_ddl_guard(std::string_view who, std::string_view reason) {
+  auto stands = ddl_guard();
+  if (!stands) return std::unexpected(stands.error());
+  if (stands->mode == DdlGuard::Mode::kNone) return false;
+  auto done = change_ddl_guard(db_->ddl_guard_removal(), {"guard", StepId{}, "removed", std::string(who),
+                                                          std::string(reason), Instant{}, Token{}});
+  if (!done) return std::unexpected(done.error());
+  return true;
+}
+
+}  // namespace syzygy::migration

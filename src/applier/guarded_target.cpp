@@ -1,0 +1,367 @@
+#include "applier/guarded_target.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "base/kill_point.h"
+#include "history/foreign.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kYoung{60'000};  // PostgreSQL writes its log within a second; the clocks may be apart
+
+}  // namespace
+
+void tell(const OnProgress& progress, const Progress& said) {
+  if (progress) progress(said);
+}
+
+GuardedTarget::GuardedTarget(std::unique_ptr<Driver> driver, TargetOptions options)
+    : options_(std::move(options)), db_(std::move(driver)), ledger_(*db_, options_.application) {}
+
+Result<Identity> GuardedTarget::identity() {
+  auto fence = reading<std::optional<Ledger::Fence>>("read the fence", [&]() -> Sql<std::optional<Ledger::Fence>> {
+    auto version = ledger_.version();
+    if (!version) return std::unexpected(version.error());
+    if (*version == 0) return std::nullopt;
+    return ledger_.fence();
+  });
+  if (!fence) return std::unexpected(fence.error());
+  auto identity = look_where();
+  if (identity && fence->has_value() && !is_copied((*fence)->id, *identity)) {
+    identity->id = (*fence)->id;
+    identity->target = (*fence)->target;
+  }
+  return identity;
+}
+
+Result<Identity> GuardedTarget::look_where() {
+  if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+  auto here = db_->identity();
+  if (here) here_ = *here;
+  return here;
+}
+
+Result<Identity> GuardedTarget::identity(const Snapshot& seen) {
+  auto identity = look_where();
+  if (identity) {
+    identity->id = seen.id;
+    identity->target = seen.target;
+  }
+  return identity;
+}
+
+Result<Target::Fencing> GuardedTarget::fencing() {
+  if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+  const std::string why = db_->why_no_step_lock();
+  return Fencing{why.empty(), why};
+}
+
+Result<void> GuardedTarget::prepare() {
+  const Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
+  for (;;) {
+    auto here = look_where();
+    if (!here) return std::unexpected(here.error());
+    auto stands = reading<bool>("prepare the fence", [&]() -> Sql<bool> {
+      auto version = ledger_.version();
+      if (!version) return std::unexpected(version.error());
+      bool copied = false;
+      if (*version == kLedgerVersion) {
+        auto id = ledger_.id();
+        if (!id) return std::unexpected(id.error());
+        copied = id->has_value() && is_copied(**id, *here);
+        if (id->has_value() && !copied) return true;
+      }
+      auto prepared = ledger_.prepare(*here);
+      if (prepared) return prepared;
+      // A lock that is not given, or an object that another process has just made: look again.
+      if (prepared.error().kind == SqlError::Kind::kLockTimeout) return false;
+      // Who may only read can vote all the same, and what it reads is read as that of a copy.
+      if (copied &&
+          (prepared.error().kind == SqlError::Kind::kRights || prepared.error().kind == SqlError::Kind::kReadOnly)) {
+        return true;
+      }
+      return prepared;
+    });
+    if (!stands) return std::unexpected(stands.error());
+    if (*stands) return {};
+    if (deadline.over()) {
+      return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
+                     describe() +
+                         ": the tables that Syzygy keeps there are to be created or brought up to date, and another "
+                         "session (an apply that runs, or another process that is at it) has held them for too long. "
+                         "Wait for its end, or look for its session, and try again.");
+    }
+    static_cast<void>(pause(std::chrono::milliseconds(20), {}));
+  }
+}
+
+Result<void> GuardedTarget::bind() {
+  if (options_.target.empty()) return {};
+  auto bears = reading<std::string>("write the target's name into the fence", [&]() -> Sql<std::string> {
+    auto fence = ledger_.fence();
+    if (!fence) return std::unexpected(fence.error());
+    if (fence->has_value() && is_copied((*fence)->id, here_)) return "";  // and this role may not write that down
+    if (!fence->has_value() || !(*fence)->target.empty()) return fence->has_value() ? (*fence)->target : "";
+    if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
+    fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    if (!fence->has_value() || !(*fence)->target.empty()) {
+      db_->rollback();
+      return fence->has_value() ? (*fence)->target : "";
+    }
+    if (auto written = ledger_.write_target(options_.target); !written) return std::unexpected(written.error());
+    if (auto done = db_->commit(); !done) return std::unexpected(done.error());
+    return options_.target;
+  });
+  if (!bears) return std::unexpected(bears.error());
+  if (auto refused = refuses_other_name(describe(), options_, *bears)) return std::unexpected(*refused);
+  return {};
+}
+
+Result<std::string> GuardedTarget::rebind(std::string_view who, std::string_view reason) {
+  return reading<std::string>("write the target's name into the fence", [&]() -> Sql<std::string> {
+    if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
+    auto fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    if (!fence->has_value()) {
+      return std::unexpected(SqlError{SqlError::Kind::kRefused, "the fence row is missing", "", 0});
+    }
+    std::string stood = (*fence)->target;
+    auto written = ledger_.write_target(options_.target);
+    // Whoever granted the token of the last claim did so for another name, or another database: the record of this one
+    // does not know it, and would take it for lost. Only a run that no fence guards may still be going on.
+    const bool over = (*fence)->claim.fenced || (*fence)->claim.ended;
+    if (written && over) written = ledger_.forget_claims();
+    if (written) {
+      written = ledger_.write_audit({"rebind", StepId{},
+                                     "from " + (stood.empty() ? "no name" : stood) + " to " + options_.target,
+                                     std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
+    }
+    if (written) written = db_->commit();
+    if (!written) return std::unexpected(written.error());
+    return stood;
+  });
+}
+
+Sql<std::optional<Beginning>> GuardedTarget::read_beginning(const Snapshot& seen) {
+  const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == Outcome::kSucceeded;
+  if (seen.adopted || succeeded) return std::nullopt;
+  if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
+    auto goes_on = ledger_.first_deployment_goes_on();
+    if (!goes_on) return std::unexpected(goes_on.error());
+    return *goes_on ? std::optional(Beginning{true, {}}) : std::nullopt;
+  }
+  auto standing = db_->standing();
+  if (!standing) return std::unexpected(standing.error());
+  return Beginning{false, std::move(*standing)};
+}
+
+Sql<Snapshot> GuardedTarget::read_snapshot(const RoundId& round) {
+  auto snap = read_history(round);
+  if (!snap) return snap;
+  auto beginning = read_beginning(*snap);
+  if (!beginning) return std::unexpected(beginning.error());
+  snap->beginning = std::move(*beginning);
+  return snap;
+}
+
+Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
+  Snapshot snap;
+  auto version = ledger_.version();
+  if (!version) return std::unexpected(version.error());
+  if (*version != 0) {
+    auto fence = ledger_.fence();
+    if (!fence) return std::unexpected(fence.error());
+    if (fence->has_value()) {
+      snap.prepared = true;
+      snap.adopted = (*fence)->adopted;
+      // What came along in a copy says nothing about this database but its history. (prepare() writes that down.)
+      const bool copied = is_copied((*fence)->id, here_);
+      if (!copied) {
+        snap.id = (*fence)->id;
+        snap.target = (*fence)->target;
+        snap.claim = (*fence)->claim;
+      }
+      auto applied = ledger_.applied();
+      if (!applied) return std::unexpected(applied.error());
+      snap.applied = std::move(*applied);
+      auto recent = ledger_.recent();
+      if (!recent) return std::unexpected(recent.error());
+      snap.recent = std::move(*recent);
+      auto begun = ledger_.begun();
+      if (!begun) return std::unexpected(begun.error());
+      snap.begun = std::move(*begun);
+      if (!copied) {
+        auto last = ledger_.last_outcome();
+        if (!last) return std::unexpected(last.error());
+        snap.last_outcome = std::move(*last);
+      }
+      if (!round.empty()) {
+        auto outcome = ledger_.outcome_of(round);
+        if (!outcome) return std::unexpected(outcome.error());
+        snap.outcome = std::move(*outcome);
+      }
+    }
+    auto foreign = read_foreign(*db_, options_.schemas);
+    if (!foreign) return std::unexpected(foreign.error());
+    snap.foreign = std::move(*foreign);
+    if (fence->has_value()) {
+      const auto kept = kept_table((*fence)->kept_table);
+      for (ForeignHistory& history : snap.foreign) {
+        history.kept = kept && history.table == kept->table && history.tool == kept->tool;
+      }
+    }
+    return snap;
+  }
+  auto foreign = read_foreign(*db_, options_.schemas);
+  if (!foreign) return std::unexpected(foreign.error());
+  snap.foreign = std::move(*foreign);
+  return snap;
+}
+
+Result<Snapshot> GuardedTarget::snapshot(const RoundId& round) {
+  return reading<Snapshot>("read the history", [&]() -> Sql<Snapshot> {
+    // On this very session, and outside of the transaction, which a refusal would end.
+    if (auto here = look_where(); !here) {
+      const auto kind = db_->connected() ? SqlError::Kind::kRefused : SqlError::Kind::kLost;
+      return std::unexpected(SqlError{kind, here.error().message, "", 0});
+    }
+    if (auto begun = db_->begin_read(); !begun) return std::unexpected(begun.error());
+    auto snap = read_snapshot(round);
+    if (!snap) return snap;
+    if (auto done = db_->commit(); !done) return std::unexpected(done.error());
+    // What is read here may be the success that somebody is told, and the server may still lose a commit this young.
+    using Clock = std::chrono::system_clock;
+    const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
+    const auto young = [now](const AppliedRow& row) { return row.at + kYoung > now; };
+    if (std::ranges::any_of(snap->applied, young)) {
+      if (auto stands = db_->make_durable({}); !stands) return std::unexpected(stands.error());
+    }
+    return snap;
+  });
+}
+
+Result<std::vector<HistoryEntry>> GuardedTarget::history() {
+  return reading<std::vector<HistoryEntry>>("read the history", [&]() -> Sql<std::vector<HistoryEntry>> {
+    auto version = ledger_.version();
+    if (!version) return std::unexpected(version.error());
+    if (*version == 0) return std::vector<HistoryEntry>{};
+    return ledger_.history();
+  });
+}
+
+Result<std::vector<AuditEntry>> GuardedTarget::audit() {
+  return reading<std::vector<AuditEntry>>("read the log", [&]() -> Sql<std::vector<AuditEntry>> {
+    auto version = ledger_.version();
+    if (!version) return std::unexpected(version.error());
+    if (*version == 0) return std::vector<AuditEntry>{};
+    return ledger_.audit();
+  });
+}
+
+Result<bool> GuardedTarget::mark_ended(Token token, const IncarnationId& incarnation) {
+  return reading<bool>("note the end of the run", [&]() -> Sql<bool> {
+    if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
+    auto fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    if (!fence->has_value() || (*fence)->claim.token != token || (*fence)->claim.incarnation != incarnation) {
+      db_->rollback();
+      return false;
+    }
+    if (auto done = ledger_.write_ended(); !done) return std::unexpected(done.error());
+    SYZYGY_KILL_POINT("target_ended_before_commit");
+    if (auto done = db_->commit(); !done) return std::unexpected(done.error());
+    SYZYGY_KILL_POINT("target_ended_after_commit");
+    return true;
+  });
+}
+
+Result<std::vector<std::pair<std::string, std::string>>> GuardedTarget::exec_environment(const RunInfo& run,
+                                                                                         std::string_view pgoptions) {
+  if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+  return db_->exec_environment(options_.application, run.grant(), pgoptions);
+}
+
+Result<SessionsLeft> GuardedTarget::sessions_of(const RunInfo& run) {
+  return reading<SessionsLeft>("look for sessions of the wrapped tool",
+                               [&] { return db_->sessions_named(session_name(run.round, run.token)); });
+}
+
+Result<SessionsLeft> GuardedTarget::end_sessions_of(const RunInfo& run, Duration wait_max) {
+  const Deadline deadline(wait_max);
+  for (;;) {
+    auto left = sessions_of(run);
+    if (!left || !left->can_see || left->pids.empty()) return left;
+    std::string refused;
+    for (const int pid : left->pids) {
+      auto told = db_->terminate(pid);
+      // One that ended between the look and this call is what we want; a missing right is not.
+      if (!told && told.error().kind == SqlError::Kind::kRights) refused = told.error().words;
+    }
+    if (deadline.over()) {
+      left->why = refused.empty() ? "they were told to end, and have not yet" : refused;
+      return left;
+    }
+    static_cast<void>(pause(std::chrono::milliseconds(50), {}));
+  }
+}
+
+std::vector<Finding> GuardedTarget::diagnose() {
+  if (auto connected = db_->connect(); !connected) {
+    return {{"database", false, connected.error().message, "psql \"$SYZYGY_DATABASE\" -c 'select 1'"}};
+  }
+  std::vector<Finding> findings = {{"database", true, describe() + " answers", ""}};
+  for (Finding& finding : db_->diagnose()) findings.push_back(std::move(finding));
+  auto snap = snapshot({});
+  if (!snap) {
+    findings.push_back({"history", false, snap.error().message, ""});
+    return findings;
+  }
+  const bool of_sql_files = std::ranges::any_of(snap->foreign, may_be_of_sql_files);
+  if (auto refused = refuses_unadopted(*snap); refused && of_sql_files) {
+    findings.push_back({"other tools' history", false, refused->message, "syzygy history adopt"});
+  } else {
+    std::string seen;
+    for (const ForeignHistory& history : snap->foreign) {
+      seen += (seen.empty() ? "" : ", ") + history.tool + "'s " + history.table +
+              (history.kept ? " (kept together with Syzygy's)" : "");
+    }
+    if (const std::string stays = kept_table_stays(*snap); !stays.empty()) seen += "; " + stays;
+    findings.push_back({"other tools' history", true, seen.empty() ? "none" : seen, ""});
+  }
+  if (auto other = refuses_other_name(describe(), options_, snap->target)) {
+    findings.push_back({"target's name", false, other->message, "syzygy doctor --target " + snap->target});
+  } else if (!snap->target.empty()) {
+    findings.push_back({"target's name", true, "the fence row says " + snap->target, ""});
+  }
+  if (const auto guard = ddl_guard(); guard && guard->mode != DdlGuard::Mode::kNone) {
+    findings.push_back({"guard of DDL", guard->enabled,
+                        guard->enabled ? "installed, mode " + std::string(to_string(guard->mode))
+                                       : "the event trigger is there, and is disabled: it refuses nothing",
+                        guard->enabled ? "" : "syzygy guard install --database URL   # as a superuser"});
+  }
+  if (!snap->claim.ended) {
+    findings.push_back({"last run", false,
+                        "the last run (token " + std::to_string(snap->claim.token.value) + ", round " +
+                            snap->claim.round.value + ") was not fenced, and its end was never confirmed",
+                        "syzygy status"});
+  }
+  for (const BegunStep& begun : snap->begun) {
+    if (begun.round.value.empty()) {
+      findings.push_back({"unfinished step", true, "step " + begun.id.value + " is " + begun.ended, ""});
+      continue;
+    }
+    findings.push_back({"unfinished step", false,
+                        begun.ended.empty() ? left_unfinished(begun)
+                                            : "step " + begun.id.value + " runs outside a transaction; round " +
+                                                  begun.round.value + " began it, and it ended: " + begun.ended,
+                        "syzygy status"});
+  }
+  return findings;
+}
+
+}  // namespace syzygy::migration

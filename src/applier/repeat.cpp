@@ -1,0 +1,129 @@
+#include "applier/repeat.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <cstdlib>
+#include <utility>
+#include <vector>
+
+#include "base/sha256.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr std::string_view kStatements = "statements ";
+constexpr std::size_t kFingerprint = 32;  // digits
+
+std::string in_small_letters(std::string_view text) {
+  std::string small(text);
+  std::ranges::transform(small, small.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return small;
+}
+
+std::vector<std::string> first_words(std::string_view text, std::size_t count) {
+  std::vector<std::string> words;
+  std::string word;
+  for (const char c : text) {
+    if (std::isalpha(static_cast<unsigned char>(c)) != 0) {
+      word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      continue;
+    }
+    if (!word.empty()) words.push_back(std::exchange(word, ""));
+    if (words.size() == count || (c != ' ' && c != '\n' && c != '\t' && c != '\r')) break;
+  }
+  if (!word.empty() && words.size() < count) words.push_back(word);
+  return words;
+}
+
+bool any_action(const PlannedStep& step, std::size_t index, bool (*holds)(const Action&)) {
+  return index < step.meanings.size() && std::ranges::any_of(step.meanings[index].actions, holds);
+}
+
+std::string fingerprint(const PlannedStep& step, std::size_t done) {
+  std::string all;
+  for (std::size_t i = 0; i < done; ++i) all.append(step.statements[i].text).push_back('\0');
+  return sha256_hex(all).substr(0, kFingerprint);
+}
+
+}  // namespace
+
+Bracket bracket_of(std::string_view statement) {
+  const std::vector<std::string> words = first_words(statement, 3);
+  if (words.empty()) return Bracket::kNone;
+  if (words[0] == "begin" || words[0] == "start") return Bracket::kOpens;
+  if (words[0] == "rollback" && std::ranges::find(words, "to") != words.end()) return Bracket::kNone;
+  if (words[0] == "prepare") return words.size() > 1 && words[1] == "transaction" ? Bracket::kCloses : Bracket::kNone;
+  constexpr std::array kWords = {"commit", "end", "abort", "rollback"};
+  return std::ranges::find(kWords, words[0]) == kWords.end() ? Bracket::kNone : Bracket::kCloses;
+}
+
+bool builds_concurrently(const PlannedStep& step, std::size_t index) {
+  return any_action(step, index, [](const Action& action) { return action.concurrently; });
+}
+
+bool is_one_change(const PlannedStep& step, std::size_t index) {
+  return index < step.meanings.size() &&
+         !any_action(
+             step, index,
+             [](const Action& action) {
+               return action.concurrently || action.kind == ActionKind::kOpaque ||
+                      action.kind == ActionKind::kUnknown || action.kind == ActionKind::kReindex ||
+                      action.kind == ActionKind::kMaintenance || action.kind == ActionKind::kSelect;
+             });
+}
+
+Commits commits_itself(const PlannedStep& step, std::size_t index) {
+  const std::string& text = step.statements[index].text;
+  const std::vector<std::string> words = first_words(text, 1);
+  const std::string word = words.empty() ? "" : words[0];
+  if (word == "call") return Commits::kLikely;
+  if (word != "do") {
+    const bool unread = any_action(step, index, [](const Action& one) { return one.kind == ActionKind::kUnknown; });
+    return unread ? Commits::kPerhaps : Commits::kNever;
+  }
+  const std::string small = in_small_letters(text);
+  const bool says = small.contains("commit") || small.contains("rollback") || small.contains("call");
+  return says ? Commits::kLikely : Commits::kPerhaps;
+}
+
+bool leaves_unnamed_index(const PlannedStep& step, std::size_t index) {
+  return any_action(step, index, [](const Action& action) {
+    const bool builds = (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex) ||
+                        action.kind == ActionKind::kReindex;
+    return builds && action.concurrently && action.object.name.empty();
+  });
+}
+
+bool is_for_session(const PlannedStep& step, std::size_t index) {
+  return index < step.meanings.size() && !any_action(
+                                             step, index,
+                                             [](const Action& action) {
+                                               // set_config() stands in a SELECT; one that only reads may read again.
+                                               return action.kind != ActionKind::kSession &&
+                                                      action.kind != ActionKind::kSelect;
+                                             });
+}
+
+bool is_setting(const PlannedStep& step, std::size_t index) {
+  return index < step.meanings.size() &&
+         syzygy::is_setting(Dialect::kPostgres, step.statements[index].text, step.meanings[index]);
+}
+
+std::string reached_statements(const PlannedStep& step, std::size_t done) {
+  for (std::size_t i = 0; i < done; ++i) {
+    const bool lost = i >= step.meanings.size() || any_action(step, i, [](const Action& action) {
+                        return action.temporary || action.kind == ActionKind::kUnknown;
+                      });
+    if (lost) return "";
+  }
+  return std::string(kStatements) + std::to_string(done) + " " + fingerprint(step, done);
+}
+
+std::size_t first_left(const PlannedStep& step, std::string_view reached) {
+  if (!reached.starts_with(kStatements)) return 0;
+  const std::size_t done = std::strtoull(std::string(reached.substr(kStatements.size())).c_str(), nullptr, 10);
+  return done < step.statements.size() && reached_statements(step, done) == reached ? done : 0;
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,165 @@
+#include "applier/target.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "address/address.h"
+#include "applier/guarded_target.h"
+#include "base/name.h"
+#include "base/shell.h"
+#include "db/driver.h"
+#include "db/pacing.h"
+#include "history/foreign.h"
+
+namespace syzygy::migration {
+namespace {
+
+Result<void> check_options(const TargetOptions& options) {
+  const std::string& name = options.schema;
+  const auto plain = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_'; };
+  if (name.empty() || name.size() > 40 || !std::ranges::all_of(name, plain) || (name[0] >= '0' && name[0] <= '9')) {
+    return failure(ErrorCode::kInvalidArgument, "SCHEMA_NAME_INVALID",
+                   "\"" + printable(name) +
+                       "\" cannot be the schema in which Syzygy keeps its tables: give 1 to 40 "
+                       "small letters, digits and underscores, not beginning with a digit.");
+  }
+  return check_name("application", options.application);
+}
+
+Result<std::unique_ptr<Driver>> make_driver(const std::string& url, const TargetOptions& options) {
+  if (auto checked = check_options(options); !checked) return std::unexpected(checked.error());
+  const address::Kind kind = address::kind_of(url);
+  if (kind == address::Kind::kPostgres) return postgres_driver(url, options);
+  if (kind == address::Kind::kSqlite) return sqlite_driver(url, options);
+  // Nothing of it is shown: it may be a password alone.
+  return failure(
+      ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
+      "The address in --database names no database that Syzygy knows: give postgresql://user@host:5432/database "
+      "or sqlite:///path/to/file.db.");
+}
+
+// Tries for as long as the options say, where trying again can help.
+Result<void> reach(Driver& driver, const TargetOptions& options) {
+  const Deadline deadline(options.reach_within);
+  for (bool told = false;;) {
+    auto connected = driver.connect();
+    if (connected || !connected.error().retry_after || deadline.over() || options.quit.stop_requested()) {
+      return connected;
+    }
+    if (options.on_unreachable && !std::exchange(told, true)) options.on_unreachable(connected.error().message);
+    static_cast<void>(pause(std::min(*connected.error().retry_after, deadline.left() + Duration{1}), options.quit));
+  }
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Target>> open_target(const std::string& url, const TargetOptions& options) {
+  auto driver = make_driver(url, options);
+  if (!driver) return std::unexpected(driver.error());
+  if (auto connected = reach(**driver, options); !connected) return std::unexpected(connected.error());
+  return std::make_unique<GuardedTarget>(std::move(*driver), options);
+}
+
+std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions& options) {
+  auto driver = make_driver(url, options);
+  if (!driver) return {{"database", false, driver.error().message, "syzygy doctor --database postgresql://…"}};
+  return GuardedTarget(std::move(*driver), options).diagnose();
+}
+
+std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory) {
+  const auto refuse = [](const ForeignHistory& theirs, std::string reason, std::string message) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 std::move(reason),
+                 std::move(message),
+                 {{"tool", theirs.tool}, {"table", theirs.table}},
+                 std::nullopt};
+  };
+  for (const ForeignHistory& kept : snapshot.foreign) {
+    if (!kept.kept || !kept.readable || directory.empty()) continue;
+    if (kept.dirty) return refuse(kept, "FOREIGN_DIRTY", left_half_way(kept) + ", and try again.");
+    std::vector<StepId> applied;
+    for (const AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
+    const Drift drift = drift_of(kept, directory, applied);
+    if (drift.empty()) continue;
+    const auto list = [](const auto& steps, auto id_of) {
+      std::string ids;
+      for (std::size_t i = 0; i < steps.size() && i < 6; ++i) ids += (i > 0 ? ", " : "") + id_of(steps[i]);
+      return steps.size() > 6 ? ids + ", ..." : ids;
+    };
+    std::string what;
+    if (!drift.applied.empty()) {
+      what = "has applied " + list(drift.applied, [](const KnownStep& step) { return step.id.value; });
+    }
+    if (!drift.reverted.empty()) {
+      what += (what.empty() ? "" : " and ") + std::string("has reverted ") +
+              list(drift.reverted, [](const StepId& id) { return id.value; });
+    }
+    return refuse(kept, "HISTORY_NOT_ADOPTED",
+                  kept.tool + " " + what + " by itself (" + kept.table +
+                      "), and Syzygy's history does not know of it. Take that over with: syzygy history adopt.");
+  }
+  if (!snapshot.applied.empty() || snapshot.adopted) return std::nullopt;
+  auto theirs = std::ranges::find_if(snapshot.foreign,
+                                     [](const ForeignHistory& one) { return one.refuses && may_be_of_sql_files(one); });
+  if (theirs == snapshot.foreign.end()) {
+    theirs = std::ranges::find_if(snapshot.foreign, [](const ForeignHistory& one) { return one.refuses; });
+  }
+  if (theirs == snapshot.foreign.end()) return std::nullopt;
+  if (!may_be_of_sql_files(*theirs)) {
+    return refuse(*theirs, "HISTORY_NOT_ADOPTED",
+                  "This database has the history of " + theirs->tool + " (" + theirs->table +
+                      "), which runs no SQL files, and Syzygy's own is empty. Leave that table to " + theirs->tool +
+                      " with: syzygy history adopt --at zero (or, if a part of this directory is applied here already, "
+                      "say up to which migration: syzygy history adopt --at ID).");
+  }
+  return refuse(*theirs, "HISTORY_NOT_ADOPTED",
+                "This database has the history of " + theirs->tool + " (" + theirs->table +
+                    "), and Syzygy's own is empty: everything would be applied once more. Take it over with: syzygy "
+                    "history adopt" +
+                    (theirs->readable ? "" : " --at ID") +
+                    " (or, if that table is another application's: syzygy history adopt --at zero).");
+}
+
+std::string left_unfinished(const BegunStep& mark) {
+  const std::string& id = mark.id.value;
+  return "step " + id + " runs outside a transaction; round " + mark.round.value + " began it under token " +
+         std::to_string(mark.token.value) +
+         ", and nobody knows how far it came. Look at the database: if it is done, " + "syzygy history adopt --at " +
+         id + "; if it may run again, syzygy history repair " + id;
+}
+
+std::string kept_table_stays(const Snapshot& snapshot) {
+  const AppliedRow* last = nullptr;
+  for (const AppliedRow& row : snapshot.applied) {
+    if (last == nullptr || compare_ids(row.step.id.value, last->step.id.value) > 0) last = &row;
+  }
+  for (const ForeignHistory& kept : snapshot.foreign) {
+    if (!kept.kept || !kept.cumulative || last == nullptr) continue;
+    const std::string says = kept.versions.empty() ? "none" : kept.versions.back();
+    if (same_id(StepId{says}, last->step.id)) continue;
+    return kept.tool + "'s " + kept.table + " stays at " + says + " until what lies below " + last->step.id.value +
+           " is applied as well: its single row cannot say what is";
+  }
+  return "";
+}
+
+std::optional<Error> refuses_other_name(const std::string& place, const TargetOptions& options,
+                                        const std::string& bears) {
+  if (bears.empty() || options.target.empty() || bears == options.target) return std::nullopt;
+  const std::string theirs = legible(bears);
+  const std::string ours = legible(options.target);
+  const std::string rebind = !options.rebind_command.empty()
+                                 ? options.rebind_command
+                                 : "syzygy target rebind " + for_shell(ours) + " --database URL --reason \"...\"";
+  return Error{ErrorCode::kFailedPrecondition,
+               "TARGET_NAME_DIFFERS",
+               "The application " + options.application + " in " + place + " is the target " + theirs +
+                   " (its fence row says so), and not " + ours + ". Nothing was applied. One application in one " +
+                   "database is one target: give --target " + for_shell(theirs) +
+                   "; or, if this is another application in the same database, --app NAME; or, if the target was " +
+                   "renamed or this database is a copy: " + rebind,
+               {{"bears", bears}, {"given", options.target}},
+               std::nullopt};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,72 @@
+#include "db/driver.h"
+
+#include <map>
+#include <utility>
+
+#include "base/name.h"
+#include "base/sha256.h"
+
+namespace syzygy::migration {
+
+std::string_view to_string(DdlGuard::Mode mode) {
+  switch (mode) {
+    case DdlGuard::Mode::kReject:
+      return "reject";
+    case DdlGuard::Mode::kRequire:
+      return "require";
+    case DdlGuard::Mode::kNone:
+      break;
+  }
+  return "none";
+}
+
+std::string place_of(const std::vector<std::string>& traits) {
+  std::string text = "syzygy place";
+  for (const std::string& trait : traits) text += "\n" + trait;
+  return sha256_hex(text).substr(0, 16);
+}
+
+std::string session_name(const RoundId& round, Token token) {
+  constexpr std::size_t kNameBytesMax = 63;  // PostgreSQL cuts longer ones, silently
+  const std::string tail = ":" + std::to_string(token.value);
+  return ("syzygy:" + printable(round.value, 64)).substr(0, kNameBytesMax - tail.size()) + tail;
+}
+
+Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
+  ErrorCode code = ErrorCode::kFailedPrecondition;
+  std::string reason = "DATABASE_REFUSED";
+  std::map<std::string, std::string> metadata;
+  std::string otherwise;  // where the driver has no advice
+  switch (error.kind) {
+    case SqlError::Kind::kLost:
+      code = ErrorCode::kUnavailable;
+      reason = "DATABASE_UNREACHABLE";
+      otherwise = "Check that the server is up, and try again.";
+      break;
+    case SqlError::Kind::kLockTimeout:
+      code = ErrorCode::kUnavailable;
+      reason = "DATABASE_BUSY";
+      otherwise = "Another session holds a lock; look for it, and try again.";
+      break;
+    case SqlError::Kind::kRights:
+      code = ErrorCode::kPermissionDenied;
+      otherwise = "`syzygy doctor` names the right that is missing, and the command that grants it.";
+      break;
+    case SqlError::Kind::kReadOnly:
+      code = ErrorCode::kPermissionDenied;
+      metadata["read_only"] = "true";
+      otherwise = "It can only be read.";
+      break;
+    case SqlError::Kind::kCancelled:
+    case SqlError::Kind::kGaveWay:
+    case SqlError::Kind::kRefused:
+      break;
+  }
+  std::string message = driver.describe() + ": could not " + std::string(doing) + ": " + error.words;
+  std::string next = driver.advice(error);
+  if (next.empty()) next = std::move(otherwise);
+  if (!next.empty()) message += (std::string_view(".?!").contains(message.back()) ? " " : ". ") + next;
+  return {code, std::move(reason), std::move(message), std::move(metadata), std::nullopt};
+}
+
+}  // namespace syzygy::migration

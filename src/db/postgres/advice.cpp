@@ -1,0 +1,213 @@
+#include "db/postgres/advice.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/rules/words.h"
+
+namespace syzygy::migration {
+namespace {
+
+void add(std::vector<std::string>& statements, std::string statement) {
+  if (std::ranges::find(statements, statement) == statements.end()) statements.push_back(std::move(statement));
+}
+
+// Only whoever owns them changes tables. A superuser's membership is nothing to give away.
+std::string become_owner(const std::string& owner, bool superuser, const std::string& table, const std::string& role) {
+  return superuser ? "ALTER TABLE " + table + " OWNER TO " + role : "GRANT " + owner + " TO " + role;
+}
+
+bool is_data(ActionKind kind) {
+  return kind == ActionKind::kInsert || kind == ActionKind::kUpdate || kind == ActionKind::kDelete ||
+         kind == ActionKind::kTruncate || kind == ActionKind::kSelect;
+}
+
+// Collects what the actions of one statement need and this role has not.
+class StatementRights {
+ public:
+  explicit StatementRights(Driver& db) : db_(db) {}
+
+  std::vector<std::string> lacking(const std::vector<Action>& actions) {
+    look(actions);
+    return std::move(grants_);
+  }
+
+ private:
+  void look(const std::vector<Action>& actions) {
+    for (const Action& action : actions) {
+      const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+      if (creates) look_at_place(action);
+      const ObjectName& table = action.on.name.empty() ? action.object : action.on;
+      if (!creates || !action.on.name.empty()) look_at_table(table, is_data(action.kind) ? Need::kData : Need::kOwner);
+      if (!action.other.name.empty()) look_at_table(action.other, Need::kReferences);
+      look(action.parts);
+    }
+  }
+
+  // Where something new goes.
+  void look_at_place(const Action& action) {
+    if (action.object.kind == ObjectKind::kNone) return;
+    const bool in_database = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;
+    auto rows = db_.query(
+        "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
+        "pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create'), "
+        "coalesce(pg_catalog.quote_ident(n.nspname), ''), coalesce(pg_catalog.has_schema_privilege(n.oid, 'create'), "
+        "true) "
+        "from (select 1) one left join pg_catalog.pg_namespace n "
+        "on n.nspname = coalesce(nullif($1, ''), pg_catalog.current_schema())",
+        {action.object.schema});
+    if (!rows || rows->empty()) return;
+    const Row& row = rows->front();
+    if (in_database && row[2] != "t") add(grants_, "GRANT CREATE ON DATABASE " + row[1] + " TO " + row[0]);
+    if (!in_database && row[4] != "t") add(grants_, "GRANT USAGE, CREATE ON SCHEMA " + row[3] + " TO " + row[0]);
+  }
+
+  enum class Need { kOwner, kData, kReferences };
+  void look_at_table(const ObjectName& name, Need need) {
+    if (name.name.empty()) return;
+    // CASE: else the server may ask for the right before it has looked at the kind, and refuses what is no sequence.
+    auto rows = db_.query(
+        "select pg_catalog.quote_ident(current_user), pg_catalog.format('%I.%I', n.nspname, c.relname), "
+        "pg_catalog.quote_ident(n.nspname), pg_catalog.has_schema_privilege(n.oid, 'usage'), "
+        "pg_catalog.quote_ident(o.rolname), o.rolsuper, pg_catalog.pg_has_role(c.relowner, 'usage'), "
+        "pg_catalog.has_table_privilege(c.oid, 'references'), "
+        "pg_catalog.has_table_privilege(c.oid, 'select') and pg_catalog.has_table_privilege(c.oid, 'insert') and "
+        "pg_catalog.has_table_privilege(c.oid, 'update') and pg_catalog.has_table_privilege(c.oid, 'delete'), "
+        "coalesce((select pg_catalog.string_agg(s.oid::pg_catalog.regclass::text, ', ') from pg_catalog.pg_depend d "
+        "join pg_catalog.pg_class s on s.oid = d.objid where d.refobjid = c.oid "
+        "and d.classid = 'pg_catalog.pg_class'::pg_catalog.regclass "
+        "and case when s.relkind = 'S' then not pg_catalog.has_sequence_privilege(s.oid, 'usage') else false end), '') "
+        "from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
+        "join pg_catalog.pg_roles o on o.oid = c.relowner where c.relname = $2 and c.relkind in ('r', 'p', 'v', 'm', "
+        "'f') "
+        "and (n.nspname = $1 or ($1 = '' and n.nspname = any (pg_catalog.current_schemas(false))))",
+        {name.schema, name.name});
+    if (!rows || rows->empty()) return;
+    const Row& row = rows->front();
+    const std::string& role = row[0];
+    const std::string& table = row[1];
+    if (row[3] != "t") add(grants_, "GRANT USAGE ON SCHEMA " + row[2] + " TO " + role);
+    if (row[6] == "t") return;
+    if (need == Need::kOwner) add(grants_, become_owner(row[4], row[5] == "t", table, role));
+    if (need == Need::kReferences && row[7] != "t") add(grants_, "GRANT REFERENCES ON " + table + " TO " + role);
+    if (need != Need::kData) return;
+    if (row[8] != "t") add(grants_, "GRANT SELECT, INSERT, UPDATE, DELETE ON " + table + " TO " + role);
+    if (!row[9].empty()) add(grants_, "GRANT USAGE ON SEQUENCE " + row[9] + " TO " + role);
+  }
+
+  Driver& db_;
+  std::vector<std::string> grants_;
+};
+
+std::string run_by_administrator(const std::vector<std::string>& statements) {
+  if (statements.empty()) return "";
+  return "The owner, or an administrator, can run:\n  " + joined(statements) + ";";
+}
+
+// A statement that was ended by a time limit. Ours have none, where this program can lift it.
+std::string advice_on_timeout(Driver& db, bool asked_for) {
+  // Whose setting it is; of several the nearest counts.
+  auto rows = db.query(
+      "select pg_catalog.current_setting('statement_timeout'), coalesce((select case "
+      "when s.setrole = 0 then 'ALTER DATABASE ' || pg_catalog.quote_ident(d.datname) "
+      "when s.setdatabase = 0 then 'ALTER ROLE ' || pg_catalog.quote_ident(current_user) "
+      "else 'ALTER ROLE ' || pg_catalog.quote_ident(current_user) || ' IN DATABASE ' || "
+      "pg_catalog.quote_ident(d.datname) "
+      "end from pg_catalog.pg_db_role_setting s where s.setdatabase in (0, d.oid) and s.setrole in (0, r.oid) "
+      "and pg_catalog.array_to_string(s.setconfig, ',') like '%statement_timeout=%' "
+      "order by s.setrole = 0, s.setdatabase = 0 limit 1), 'ALTER ROLE ' || pg_catalog.quote_ident(current_user)) "
+      "from pg_catalog.pg_database d, pg_catalog.pg_roles r "
+      "where d.datname = pg_catalog.current_database() and r.rolname = current_user");
+  if (!rows || rows->empty() || rows->front()[0] == "0") return "";
+  const Row& row = rows->front();
+  const std::string limit = "This session has a statement_timeout of " + row[0];
+  if (asked_for) return limit + ", which the address in --database asks for.";
+  return limit +
+         ", and through a pooler it cannot be lifted. Give --database the server's own address, or run, for the "
+         "sessions that the pooler makes from then on:\n  " +
+         row[1] + " SET statement_timeout = 0;";
+}
+
+}  // namespace
+
+std::string joined(const std::vector<std::string>& statements) {
+  std::string all;
+  for (const std::string& one : statements) all += (all.empty() ? "" : "; ") + one;
+  return all;
+}
+
+Sql<std::vector<std::string>> missing_on_ours(Driver& db, const std::string& schema) {
+  auto rows = db.query(
+      "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
+      "pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create'), "
+      "coalesce(pg_catalog.quote_ident(n.nspname), ''), "
+      "coalesce(pg_catalog.has_schema_privilege(n.oid, 'usage'), false), "
+      "coalesce(pg_catalog.has_schema_privilege(n.oid, 'create'), false), "
+      "pg_catalog.count(c.oid) filter (where c.relname = 'fence'), "
+      "coalesce(pg_catalog.bool_and(pg_catalog.has_table_privilege(c.oid, 'select') and "
+      "(c.relname = 'meta' or (pg_catalog.has_table_privilege(c.oid, 'insert') and "
+      "pg_catalog.has_table_privilege(c.oid, 'update') and pg_catalog.has_table_privilege(c.oid, 'delete')))), true) "
+      "from (select 1) one left join pg_catalog.pg_namespace n on n.nspname = $1 "
+      "left join pg_catalog.pg_class c on c.relnamespace = n.oid and c.relkind = 'r' "
+      "and c.relname in ('meta', 'fence', 'outcome', 'history', 'begun', 'audit') group by n.oid, n.nspname",
+      {schema});
+  if (!rows) return std::unexpected(rows.error());
+  std::vector<std::string> grants;
+  const Row& row = rows->front();
+  const std::string to = " TO " + row[0];
+  if (row[3].empty()) {
+    if (row[2] != "t") grants.push_back("GRANT CREATE ON DATABASE " + row[1] + to);
+  } else if (row[6] == "0") {
+    if (row[4] != "t" || row[5] != "t") grants.push_back("GRANT USAGE, CREATE ON SCHEMA " + row[3] + to);
+  } else {
+    if (row[4] != "t") grants.push_back("GRANT USAGE ON SCHEMA " + row[3] + to);
+    if (row[7] != "t") {
+      grants.push_back("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA " + row[3] + to);
+    }
+  }
+  return grants;
+}
+
+std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for) {
+  if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
+  if (error.kind != SqlError::Kind::kRights) return "";
+  auto missing = missing_on_ours(db, schema);
+  if (!missing) return "";
+  if (!missing->empty()) return run_by_administrator(*missing);
+  // Every right, and yet refused: the tables are to be brought up to date, which is their owner's to do.
+  auto rows = db.query(
+      "select pg_catalog.quote_ident(o.rolname), o.rolsuper, pg_catalog.quote_ident(current_user) "
+      "from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
+      "join pg_catalog.pg_roles o on o.oid = c.relowner where n.nspname = $1 and c.relname = 'fence' "
+      "and not pg_catalog.pg_has_role(c.relowner, 'usage')",
+      {schema});
+  if (!rows || rows->empty()) return "";
+  const Row& row = rows->front();
+  if (row[1] == "t") {
+    return "Its tables belong to " + row[0] + ", who alone can bring them up to date: run this command once as " +
+           row[0] + ".";
+  }
+  return run_by_administrator({"GRANT " + row[0] + " TO " + row[2]});
+}
+
+std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning& meaning, bool atomic,
+                                bool limit_asked_for) {
+  if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
+  // invalid_transaction_termination, active_sql_transaction
+  if (atomic && (error.state == "2D000" || error.state == "25001")) {
+    return "It cannot run in the transaction that a step has. Let this one run without: write -- syzygy:no-transaction "
+           "into the file.";
+  }
+  const Action& action = meaning.actions.front();
+  const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
+  if (violated && action.kind == ActionKind::kValidateConstraint && action.object.kind == ObjectKind::kTable) {
+    return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
+           "abandon "
+           "it, replace this statement with:\n  ALTER TABLE " +
+           sql_name(action.object) + " DROP CONSTRAINT " + sql_name(action.part) + ";";
+  }
+  if (error.kind != SqlError::Kind::kRights) return "";
+  return run_by_administrator(StatementRights(db).lacking(meaning.actions));
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,255 @@
+#include "db/postgres/connect.h"
+
+#include <libpq-fe.h>
+#include <netdb.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <cctype>
+#include <chrono>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "base/name.h"
+#include "db/pacing.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kConnectTurn{50};  // between two looks at the reasons to stop
+constexpr Duration kLookAgain{200};
+
+using address::Pairs;
+
+std::string* find(Pairs& pairs, std::string_view name) {
+  const auto found = std::ranges::find(pairs, name, &Pairs::value_type::first);
+  return found == pairs.end() ? nullptr : &found->second;
+}
+
+std::vector<std::string> listed(std::string_view text) {
+  std::vector<std::string> parts;
+  for (;;) {
+    const std::size_t comma = std::min(text.find(','), text.size());
+    parts.emplace_back(text.substr(0, comma));
+    if (comma == text.size()) return parts;
+    text.remove_prefix(comma + 1);
+  }
+}
+
+// The numeric addresses of a name, or why it has none.
+std::expected<std::vector<std::string>, std::string> looked_up(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &found); error != 0) {
+    return std::unexpected("the name of the host " + printable(host, 200) + " is not known (" + ::gai_strerror(error) +
+                           ")");
+  }
+  std::vector<std::string> numeric;
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    char text[NI_MAXHOST];
+    if (::getnameinfo(one->ai_addr, one->ai_addrlen, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) == 0) {
+      if (std::ranges::find(numeric, text) == numeric.end()) numeric.emplace_back(text);
+    }
+  }
+  ::freeaddrinfo(found);
+  return numeric;
+}
+
+// "host=a,b port=1,2" one by one. libpq does so itself, but does not tell when it waits for one that is silent.
+std::vector<Pairs> hosts_of(const Pairs& keywords) {
+  Pairs all = keywords;
+  const std::string* host = find(all, "host");
+  const std::string* numeric = find(all, "hostaddr");
+  const std::size_t count = listed(host != nullptr ? *host : numeric != nullptr ? *numeric : "").size();
+  std::vector<Pairs> one_by_one;
+  for (std::size_t i = 0; i < count; ++i) {
+    Pairs one = keywords;
+    for (const std::string_view name : {"host", "hostaddr", "port"}) {
+      std::string* value = find(one, name);
+      if (value == nullptr) continue;
+      const std::vector<std::string> parts = listed(*value);
+      if (parts.size() == count) *value = parts[i];  // a single port is that of all hosts
+    }
+    one_by_one.push_back(std::move(one));
+  }
+  return one_by_one;
+}
+
+std::expected<PostgresConnection, NotConnected> attempt(const std::string& conninfo, Duration timeout,
+                                                        const std::stop_token& quit) {
+  PostgresConnection connection(PQconnectStart(conninfo.c_str()));
+  if (connection == nullptr) return std::unexpected(NotConnected{"out of memory", ""});
+  PQsetErrorVerbosity(connection.get(), PQERRORS_VERBOSE);
+  const Deadline deadline(timeout);
+  PostgresPollingStatusType next = PGRES_POLLING_WRITING;
+  while (PQstatus(connection.get()) != CONNECTION_BAD && next != PGRES_POLLING_FAILED) {
+    if (next == PGRES_POLLING_OK) {
+      PQsetErrorVerbosity(connection.get(), PQERRORS_DEFAULT);
+      return connection;
+    }
+    if (quit.stop_requested()) return std::unexpected(NotConnected{"stopped while it connected", ""});
+    if (timeout.count() > 0 && deadline.over()) {
+      const auto seconds = std::chrono::ceil<std::chrono::seconds>(timeout).count();
+      return std::unexpected(NotConnected{"no answer within " + std::to_string(seconds) + " s", ""});
+    }
+    pollfd one{PQsocket(connection.get()), static_cast<short>(next == PGRES_POLLING_WRITING ? POLLOUT : POLLIN), 0};
+    if (::poll(&one, 1, static_cast<int>(kConnectTurn.count())) > 0) next = PQconnectPoll(connection.get());
+  }
+  return std::unexpected(read_verbose(PQerrorMessage(connection.get())));
+}
+
+bool is_state(std::string_view text) {
+  return text.size() == 5 && std::ranges::all_of(text, [](char c) {
+           return std::isdigit(static_cast<unsigned char>(c)) != 0 || (c >= 'A' && c <= 'Z');
+         });
+}
+
+// "LOCATION:  auth_failed, auth.c:326", in any language.
+bool names_source(std::string_view line) {
+  const std::size_t file = line.rfind(".c:");
+  return file != std::string_view::npos && line.contains(":  ") && line.rfind(", ", file) != std::string_view::npos &&
+         line.find_first_not_of("0123456789", file + 3) == std::string_view::npos;
+}
+
+// As a sentence that another can follow.
+std::string sentence(std::string words) {
+  if (!words.empty() && !std::string_view(".?!").contains(words.back())) words += '.';
+  return words;
+}
+
+}  // namespace
+
+void ClosePostgres::operator()(pg_conn* connection) const { PQfinish(connection); }
+
+std::string one_line(std::string_view words) {
+  std::string line;
+  while (!words.empty()) {
+    const std::string_view part = words.substr(0, words.find('\n'));
+    words.remove_prefix(std::min(words.size(), part.size() + 1));
+    const std::size_t from = part.find_first_not_of(" \t\r");
+    if (from == std::string_view::npos) continue;
+    const std::string_view text = part.substr(from, part.find_last_not_of(" \t\r") + 1 - from);
+    const bool goes_on = text.front() >= 'a' && text.front() <= 'z';
+    if (!line.empty()) line += goes_on || std::string_view(".?!:;,").contains(line.back()) ? " " : ". ";
+    line += text;
+  }
+  return line;
+}
+
+NotConnected read_verbose(std::string_view said) {
+  NotConnected read;
+  std::string words;
+  while (!said.empty()) {
+    std::string line(said.substr(0, said.find('\n')));
+    said.remove_prefix(std::min(said.size(), line.size() + 1));
+    if (names_source(line)) continue;
+    // A severity, two spaces, the state. Where libpq speaks there is one space.
+    const std::size_t gap = line.find(":  ");
+    if (gap != std::string::npos && is_state(std::string_view(line).substr(gap + 3, 5)) &&
+        std::string_view(line).substr(gap + 8).starts_with(": ")) {
+      read.state = line.substr(gap + 3, 5);
+      line.replace(gap, 10, ": ");
+    }
+    words += line + "\n";
+  }
+  read.words = one_line(words);
+  return read;
+}
+
+Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout) {
+  auto read = address::read_postgres(url, {.flag = "--database", .reason = "DATABASE_URL_INVALID"});
+  if (!read) return std::unexpected(read.error());
+  PostgresAddress address;
+  address.timeout = connect_timeout;
+  if (const std::string* given = find(read->keywords, "connect_timeout"); given != nullptr) {
+    address.timeout = std::chrono::seconds(std::max(0, std::atoi(given->c_str())));  // 0: for ever, as libpq has it
+  }
+  const std::string database = !read->database.empty() ? read->database
+                               : !read->user.empty()   ? read->user
+                                                       : "(the default database)";
+  address.place = "PostgreSQL " + printable(database, 100) + " at " +
+                  (read->host.empty() ? "the local socket" : printable(read->host, 200)) +
+                  (read->port.empty() ? "" : ":" + printable(read->port));
+  // A server that vanished without a word is noticed within half a minute instead of two hours.
+  const std::pair<const char*, const char*> unless_given[] = {
+      {"application_name", "syzygy"}, {"keepalives_idle", "10"},     {"keepalives_interval", "5"},
+      {"keepalives_count", "4"},      {"tcp_user_timeout", "30000"},
+  };
+  for (const auto& [keyword, value] : unless_given) {
+    if (!read->has(keyword)) read->keywords.emplace_back(keyword, value);
+  }
+  // From the environment: here, so that each of several hosts is tried by itself.
+  if (!read->has("host") && !read->has("hostaddr") && !read->has("service") && !read->host.empty()) {
+    read->keywords.emplace_back("host", read->host);
+    if (!read->has("port") && !read->port.empty()) read->keywords.emplace_back("port", read->port);
+  }
+  std::erase_if(read->keywords, [](const auto& pair) { return pair.first == "client_encoding"; });
+  read->keywords.emplace_back("client_encoding", "UTF8");  // migrations are UTF-8, whatever the environment says
+  const char* environment = std::getenv("PGOPTIONS");
+  const std::string* options = find(read->keywords, "options");
+  address.options = options != nullptr ? *options : environment != nullptr ? environment : "";
+  address.keywords = std::move(read->keywords);
+  address.settings = std::move(read->settings);
+  address.secrets = std::move(read->secrets);
+  return address;
+}
+
+std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAddress& address,
+                                                                const std::stop_token& quit) {
+  std::optional<NotConnected> first;  // of several refusals the server's own, else the first
+  for (const Pairs& host : hosts_of(address.keywords)) {
+    Pairs one = host;
+    const std::string* name = find(one, "host");
+    std::vector<std::string> numeric = {""};
+    const bool by_name = name != nullptr && !name->empty() && !name->starts_with('/') && !name->starts_with('@') &&
+                         find(one, "hostaddr") == nullptr;
+    if (by_name) {
+      auto found = looked_up(*name);
+      if (!found && !first) first = NotConnected{found.error(), ""};
+      numeric = found ? std::move(*found) : std::vector<std::string>{};
+    }
+    for (const std::string& where : numeric) {
+      std::string conninfo = address::conninfo(one);
+      if (!where.empty()) conninfo += address::conninfo({{"hostaddr", where}});
+      auto connection = attempt(conninfo, address.timeout, quit);
+      if (connection) {
+        if (!where.empty()) one.emplace_back("hostaddr", where);
+        return PostgresConnected{std::move(*connection), std::move(conninfo), std::move(one)};
+      }
+      NotConnected why = std::move(connection.error());
+      why.words = address::without(std::move(why.words), address.secrets);
+      if (!first || (first->state.empty() && !why.state.empty())) first = std::move(why);
+      if (quit.stop_requested()) return std::unexpected(std::move(*first));
+    }
+  }
+  return std::unexpected(first.value_or(NotConnected{"the address names no host", ""}));
+}
+
+Error to_error(const PostgresAddress& address, const NotConnected& why) {
+  // Starting, stopping, restarting, or without room for one more: there may be an answer in a moment.
+  const bool soon = why.state.empty() || why.state.starts_with("57P") || why.state.starts_with("53");
+  Error error;
+  error.code = soon ? ErrorCode::kUnavailable : ErrorCode::kPermissionDenied;
+  error.reason = soon ? "DATABASE_UNREACHABLE" : "DATABASE_REFUSED";
+  error.message = address.place +
+                  (why.state.empty() ? " cannot be reached: "
+                   : soon            ? " is not ready: "
+                                     : " refuses: ") +
+                  sentence(why.words);
+  if (why.state.starts_with("28")) {
+    error.message +=
+        " Correct the user or the password in --database: what is special in them is written as %40 and the "
+        "like.";
+  } else if (why.state == "3D000") {
+    error.message += " Correct its name in --database, or create it.";
+  } else if (!soon || why.state.empty()) {
+    error.message += " Check the address given with --database, and whether psql can connect with it.";
+  }
+  error.metadata = {{"database", address.place}};
+  if (soon) error.retry_after = kLookAgain;
+  return error;
+}
+
+}  // namespace syzygy::migration

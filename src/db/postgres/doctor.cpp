@@ -1,0 +1,139 @@
+#include "db/postgres/doctor.h"
+
+#include <chrono>
+#include <cstdlib>
+#include <utility>
+
+#include "db/postgres/advice.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr std::chrono::seconds kClockMax{30};
+
+class Look {
+ public:
+  Look(Driver& db, const std::string& schema) : db_(db), schema_(schema) {}
+
+  std::vector<Finding> at_all(int server_version, bool pooled) {
+    const int major = server_version / 10000;
+    found("server version", major >= 12,
+          "PostgreSQL " + std::to_string(major) + (major >= 12 ? "" : ": Syzygy is tried with 12 and newer"));
+    if (pooled) {
+      found("pooler", false,
+            "a pooler stands in the way: steps that cannot run in a transaction (CREATE INDEX CONCURRENTLY) are not "
+            "fenced through it, and wrapped tools get no session settings",
+            "give --database the server's own address, not the pooler's");
+    } else {
+      found("pooler", true, "none: this is a direct connection");
+    }
+    at_standby();
+    at_ours();
+    at_schemas();
+    at_role();
+    at_clock();
+    return std::move(findings_);
+  }
+
+ private:
+  void found(std::string name, bool ok, std::string cause, std::string next = "") {
+    findings_.push_back({std::move(name), ok, std::move(cause), std::move(next)});
+  }
+
+  void at_standby() {
+    auto rows = db_.query("select pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')");
+    if (!rows) return;
+    if ((*rows)[0][0] == "t") {
+      found("writable", false, "this server is a standby: nothing can be written to it",
+            "give --database the primary's address (or target_session_attrs=read-write in the URL)");
+    } else if ((*rows)[0][1] == "on") {
+      found("writable", true,
+            "sessions of this role or database are read-only by default; migrations write all the same, a tool under "
+            "syzygy exec only if it says so itself");
+    } else {
+      found("writable", true, "transactions may write");
+    }
+  }
+
+  void at_ours() {
+    auto rows = db_.query("select current_user, pg_catalog.current_database()");
+    auto ours = db_.find_ours();
+    auto missing = missing_on_ours(db_, schema_);
+    if (!rows || !ours || !missing) {
+      return found("rights on the fence", false, !rows ? rows.error().words : "they cannot be looked at");
+    }
+    const std::string role = "role " + (*rows)[0][0];
+    if (ours->schema) {
+      found("rights on the fence", missing->empty(),
+            role + (missing->empty() ? " may read and write the schema " : " may not write the tables of the schema ") +
+                schema_,
+            joined(*missing));
+    } else {
+      found("rights to create the fence", missing->empty(),
+            role + (missing->empty() ? " may create the schema " : " may not create the schema ") + schema_ +
+                (missing->empty() ? "" : " in the database " + (*rows)[0][1]),
+            joined(*missing));
+    }
+  }
+
+  void at_schemas() {
+    auto rows = db_.query(
+        "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
+        "coalesce(pg_catalog.quote_ident(pg_catalog.current_schema()), ''), "
+        "coalesce(pg_catalog.has_schema_privilege(pg_catalog.current_schema(), 'create'), false), "
+        "pg_catalog.current_setting('search_path')");
+    if (!rows) return found("rights to migrate", false, rows.error().words);
+    const Row& row = rows->front();
+    if (row[2].empty()) {
+      return found("rights to migrate", false,
+                   "of the schemas in search_path (" + row[4] + ") none exists that role " + row[0] + " may use",
+                   "ALTER ROLE " + row[0] + " IN DATABASE " + row[1] +
+                       " SET search_path = public   -- or CREATE SCHEMA, or GRANT USAGE ON SCHEMA");
+    }
+    const bool may = row[3] == "t";
+    found("rights to migrate", may,
+          "role " + row[0] + (may ? " may" : " may not") + " create tables in the schema " + row[2],
+          may ? "" : "GRANT CREATE ON SCHEMA " + row[2] + " TO " + row[0]);
+  }
+
+  // What a role makes is its own: one that ends leaves tables that the next one may not change.
+  void at_role() {
+    auto rows = db_.query(
+        "select pg_catalog.quote_ident(r.rolname), r.rolvaliduntil::text, coalesce((select pg_catalog.quote_ident("
+        "o.rolname) from pg_catalog.pg_auth_members m join pg_catalog.pg_roles o on o.oid = m.roleid "
+        "where m.member = r.oid and not o.rolsuper and o.rolname not like 'pg\\_%' order by o.rolname limit 1), '') "
+        "from pg_catalog.pg_roles r where r.rolname = current_user and r.rolvaliduntil < 'infinity'");
+    if (!rows || rows->empty()) return;
+    const Row& row = rows->front();
+    found("role", true,
+          "role " + row[0] + " ends at " + row[1] +
+              ", and what it makes is its own. Let every such role act as one owner: " +
+              (row[2].empty() ? "GRANT an owner's role to it, and write ?role=OWNER behind --database"
+                              : "write ?role=" + row[2] + " behind --database"));
+  }
+
+  void at_clock() {
+    const auto before = std::chrono::system_clock::now();
+    auto clock = db_.query("select (extract(epoch from pg_catalog.clock_timestamp()) * 1000)::bigint");
+    if (!clock) return;
+    const auto ours = std::chrono::duration_cast<Duration>(before.time_since_epoch());
+    const Duration off{std::llabs(std::atoll((*clock)[0][0].c_str()) - ours.count())};
+    const bool ok = off < kClockMax;
+    found("server clock", ok,
+          "the server's clock and this machine's differ by " + std::to_string(off.count()) + " ms" +
+              (ok ? "" : ": times in the history are the server's, and will look wrong here"),
+          ok ? "" : "timedatectl status   # here, and on the server");
+  }
+
+  Driver& db_;
+  const std::string& schema_;
+  std::vector<Finding> findings_;
+};
+
+}  // namespace
+
+std::vector<Finding> look_at_postgres(Driver& db, const std::string& schema, int server_version, bool pooled) {
+  return Look(db, schema).at_all(server_version, pooled);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,12 @@
+// quote.h - identifiers and text as PostgreSQL reads them, whatever the settings of the session.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace syzygy::migration {
+
+std::string quoted_identifier(std::string_view name);
+std::string quoted_literal(std::string_view text);
+
+}  // namespace syzygy::migration

@@ -1,0 +1,572 @@
+// driver.cpp - SQLite behind driver.h. BEGIN IMMEDIATE is the row lock: there is one writer, and it is us.
+//
+// The step lock is a lock (flock) on a file beside the database, FILE-syzygy: the kernel gives it back when its holder
+// dies, and it stands outside of transactions, as VACUUM and PRAGMA need it. The file stays: removing it would let two
+// processes lock two different files of one name. A database file that does not exist is an empty target, and comes to
+// be with the first write.
+#include <fcntl.h>
+#include <sqlite3.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <utility>
+
+#include "address/sqlite.h"
+#include "base/name.h"
+#include "db/driver.h"
+#include "db/pacing.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kBusyPause{1};                  // between two looks at a file that another one writes to
+constexpr int kCacheBytesMax = 64 << 20;           // of what a transaction has written, before it goes to the file
+constexpr std::uintmax_t kWalBytesMax = 16 << 20;  // that a transaction may leave beside the file
+constexpr Duration kReadersMax{20};                // to wait for them, while nobody can write
+
+// What tells this machine, or container, from others.
+std::string machine() {
+  char host[256] = "";
+  ::gethostname(host, sizeof host - 1);
+  std::string id;
+  for (const char* file : {"/etc/machine-id", "/proc/sys/kernel/random/boot_id"}) {
+    if (id.empty()) std::getline(std::ifstream(file), id);
+  }
+  return std::string(host) + "\n" + id;
+}
+
+struct CloseDatabase {
+  void operator()(sqlite3* db) const { sqlite3_close_v2(db); }
+};
+struct FinalizeStatement {
+  void operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
+};
+using Database = std::unique_ptr<sqlite3, CloseDatabase>;
+using Prepared = std::unique_ptr<sqlite3_stmt, FinalizeStatement>;
+
+class LockFile {
+ public:
+  LockFile() = default;
+  ~LockFile() { close(); }
+  LockFile(const LockFile&) = delete;
+  LockFile& operator=(const LockFile&) = delete;
+
+  // False where another holds it. Error: errno.
+  std::expected<bool, int> take(const std::string& path, StepLock mode, bool create) {
+    const int fd = ::open(path.c_str(), O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0), 0666);
+    // Nobody ever locked it, and whoever begins to now will first look at the fence.
+    if (fd < 0 && errno == ENOENT && !create) return true;
+    if (fd < 0) return std::unexpected(errno);
+    if (::flock(fd, (mode == StepLock::kShared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0) {
+      const int error = errno;
+      ::close(fd);
+      if (error == EWOULDBLOCK) return false;
+      return std::unexpected(error);
+    }
+    close();
+    fd_ = fd;
+    return true;
+  }
+  void close() {
+    if (fd_ >= 0) ::close(fd_);
+    fd_ = -1;
+  }
+  [[nodiscard]] bool held() const { return fd_ >= 0; }
+
+ private:
+  int fd_ = -1;
+};
+
+class SqliteDriver final : public Driver {
+ public:
+  SqliteDriver(address::Sqlite address, TargetOptions options)
+      : address_(std::move(address)), path_(address_.path), options_(std::move(options)) {}
+
+  [[nodiscard]] std::string describe() const override { return "SQLite " + printable(path_, 200); }
+
+  Result<void> connect() override {
+    if (connected_ && (db_ != nullptr || !std::filesystem::exists(path_))) return {};
+    std::error_code error;
+    const auto kind = std::filesystem::status(path_, error).type();
+    if (kind == std::filesystem::file_type::not_found) {
+      const auto directory = directory_of(path_);
+      if (!std::filesystem::is_directory(directory, error)) {
+        return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
+                       describe() + ": the directory " + printable(directory.string(), 200) +
+                           " does not exist. Create it, or check the path in --database.");
+      }
+      if (auto meant = refuse_another_file(); !meant) return meant;
+      connected_ = true;
+      return {};
+    }
+    if (kind == std::filesystem::file_type::directory) {
+      return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
+                     describe() + " is a directory, not a database file.");
+    }
+    if (auto opened = open(writes() ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY); !opened) {
+      return failure(ErrorCode::kPermissionDenied, "DATABASE_REFUSED",
+                     describe() + " cannot be opened: " + opened.error().words +
+                         ". Check the path in --database and the rights on the file.");
+    }
+    connected_ = true;
+    return {};
+  }
+  void disconnect() override {
+    db_.reset();
+    lock_.close();
+    connected_ = false;
+  }
+  [[nodiscard]] bool connected() const override { return connected_; }
+  [[nodiscard]] std::string why_no_step_lock() const override { return ""; }
+
+  Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params) override {
+    if (auto open = usable(); !open) return std::unexpected(open.error());
+    if (db_ == nullptr) return Rows{};
+    return rows_of(sql, params, {});
+  }
+  [[nodiscard]] std::string table(std::string_view name) const override {
+    return options_.schema + "_" + std::string(name);
+  }
+  [[nodiscard]] std::string now() const override {
+    return "cast((julianday('now') - 2440587.5) * 86400000 as integer)";
+  }
+  [[nodiscard]] std::string millis(std::string_view column) const override { return std::string(column); }
+  [[nodiscard]] std::string row_lock(bool) const override { return ""; }
+
+  Sql<void> begin_read() override { return simple("begin"); }
+  Sql<void> begin_write() override {
+    if (auto open_already = usable(); !open_already) return open_already;
+    if (db_ == nullptr) {
+      if (auto opened = open(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE); !opened) return opened;
+    }
+    if (!std::exchange(file_is_set_, true)) {
+      if (auto set = apply_pragmas(true); !set) return set;
+    }
+    return simple("begin immediate");
+  }
+  Sql<void> commit(const RunOptions&, bool) override {
+    auto done = simple("commit");
+    if (done) shorten_wal();
+    return done;
+  }
+  Sql<void> make_durable(const RunOptions&) override { return {}; }
+  void rollback() override {
+    if (db_ != nullptr && sqlite3_get_autocommit(db_.get()) == 0 && !simple("rollback")) disconnect();
+  }
+  Sql<std::string> transaction_mark() override {
+    return std::string(db_ != nullptr && sqlite3_get_autocommit(db_.get()) == 0 ? "in a transaction" : "in none");
+  }
+  Sql<void> make_project_schemas() override { return {}; }
+  // After an outside step the connection is opened anew; an atomic one can leave temporary things only.
+  Sql<void> reset_session() override {
+    if (db_ == nullptr) return {};
+    auto left = query(
+        "select 'drop ' || type || ' if exists temp.\"' || replace(name, '\"', '\"\"') || '\"' from sqlite_temp_master "
+        "where type in ('table', 'view', 'trigger') and substr(name, 1, 7) <> 'sqlite_' order by type desc",
+        {});
+    if (!left) return std::unexpected(left.error());
+    for (const Row& row : *left) {
+      if (auto dropped = simple(row[0]); !dropped) return dropped;
+    }
+    return {};
+  }
+
+  Sql<void> run(std::string_view statement, const RunOptions& options) override {
+    if (auto open = usable(); !open) return open;
+    struct Watch {
+      const RunOptions& options;
+      Duration tell_at;
+      Steady::time_point began = Steady::now();
+    };
+    Watch watch{options, options_.tell_after};
+    sqlite3_progress_handler(
+        db_.get(), 1000,
+        [](void* one) {
+          auto& seen = *static_cast<Watch*>(one);
+          if (seen.options.stop.stop_requested()) return 1;
+          const Duration waited = since(seen.began);
+          if (seen.options.on_waiting && waited > seen.tell_at) {
+            seen.tell_at = waited + std::min(waited, Duration{60'000});
+            seen.options.on_waiting(waited, true);
+          }
+          return 0;
+        },
+        &watch);
+    auto rows = rows_of(statement, {}, options.stop);
+    if (db_ != nullptr) sqlite3_progress_handler(db_.get(), 0, nullptr, nullptr);
+    if (!rows) return std::unexpected(rows.error());
+    return {};
+  }
+  Sql<void> prepare_outside(Duration timeout) override {
+    if (auto open = usable(); !open) return open;
+    if (db_ != nullptr && timeout.count() > 0) wait_when_busy(db_.get(), timeout);
+    return {};
+  }
+  std::optional<std::uint64_t> transactions_begun() override { return 0; }  // no statement commits before its end
+  Sql<std::optional<std::string>> rest_of(const Meaning&) override { return std::nullopt; }
+  Sql<std::optional<Blocker>> index_builder(const Meaning&) override { return std::nullopt; }
+  Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning&) override { return std::vector<std::string>{}; }
+
+  Sql<bool> try_step_lock(StepLock mode) override {
+    if (lock_.held()) return true;
+    return taken(lock_.take(lock_path(), mode, true));
+  }
+  Sql<void> release_step_lock() override {
+    disconnect();  // and with it every PRAGMA and ATTACH that the step left
+    return {};
+  }
+  Sql<bool> step_lock_free(StepLock mode) override {
+    if (lock_.held()) return true;
+    LockFile probe;
+    return taken(probe.take(lock_path(), mode, false));
+  }
+  Sql<std::optional<Blocker>> step_lock_holder() override {
+    LockFile probe;
+    auto shared = taken(probe.take(lock_path(), StepLock::kShared, false));
+    if (!shared) return std::unexpected(shared.error());
+    Blocker blocker;
+    blocker.break_glass = !*shared;
+    blocker.session = "a process that holds the lock on " + printable(lock_path(), 200);
+    return blocker;
+  }
+  Sql<std::optional<Blocker>> writer() override {
+    Blocker blocker;
+    blocker.session = "a process that is writing to " + printable(path_, 200);
+    return blocker;
+  }
+  Sql<std::optional<Blocker>> holder_of(const Meaning&) override { return std::nullopt; }
+  Sql<bool> terminate(int) override { return false; }
+  Sql<std::vector<FoundLock>> find_locks(const std::vector<TableLock>&) override { return std::vector<FoundLock>{}; }
+  Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>&) override { return std::vector<LockHolder>{}; }
+  bool end_autovacuum(int) override { return false; }
+  [[nodiscard]] bool locks_queue() const override { return false; }
+  Sql<void> limit_lock_wait(Duration) override { return {}; }
+
+  Sql<Found> find_ours() override {
+    auto rows = query("select 1 from sqlite_master where type = 'table' and name = $1", {table("meta")});
+    if (!rows) return std::unexpected(rows.error());
+    Found found;
+    found.schema = !rows->empty();
+    return found;
+  }
+  Sql<bool> lock_for_prepare() override { return true; }  // BEGIN IMMEDIATE is it
+  [[nodiscard]] std::string ddl(std::string_view text) const override {
+    std::string sql(text);
+    const auto fill = [&](std::string_view what, const std::string& with) {
+      for (std::size_t at = sql.find(what); at != std::string::npos; at = sql.find(what, at + with.size())) {
+        sql.replace(at, what.size(), with);
+      }
+    };
+    fill("{seq}", "integer primary key autoincrement");
+    fill("{at}", "bigint");
+    fill("{index}", options_.schema + "_");
+    fill("{schema}", options_.schema + "_");
+    return sql;
+  }
+  Sql<void> create_schema() override { return {}; }
+
+  Sql<bool> has_table(const std::string& table) override {
+    auto rows = query("select 1 from sqlite_master where type = 'table' and '\"' || name || '\"' = $1", {table});
+    if (!rows) return std::unexpected(rows.error());
+    return !rows->empty();
+  }
+  [[nodiscard]] std::string bytes(std::string_view hex) const override { return "x'" + std::string(hex) + "'"; }
+  Sql<std::vector<ForeignTable>> find_tables(const std::vector<std::string>& with_columns) override {
+    std::string list;
+    for (const std::string& column : with_columns) list += (list.empty() ? "'" : ",'") + column + "'";
+    auto rows = query(
+        "select m.name, lower(c.name), lower(c.type) from sqlite_master m join pragma_table_info(m.name) c "
+        "where m.type = 'table' and substr(m.name, 1, length($1)) <> $1 and exists (select 1 from "
+        "pragma_table_info(m.name) w where lower(w.name) in (" +
+            list + ")) order by m.name, c.cid",
+        {options_.schema + "_"});
+    if (!rows) return std::unexpected(rows.error());
+    std::vector<ForeignTable> tables;
+    for (const Row& row : *rows) {
+      if (tables.empty() || tables.back().name != row[0]) {
+        tables.push_back({"\"" + row[0] + "\"", row[0], {}, {}, true});
+      }
+      tables.back().columns.push_back(row[1]);
+      tables.back().types.push_back(row[2]);
+    }
+    return tables;
+  }
+
+  Sql<std::vector<Standing>> standing() override {
+    auto rows = query(
+        "select name from sqlite_master where substr(name, 1, 7) not in ('sqlite_', 'syzygy_') and "
+        "substr(tbl_name, 1, 7) <> 'syzygy_'",
+        {});
+    if (!rows) return std::unexpected(rows.error());
+    std::vector<Standing> things;
+    for (const Row& row : *rows) things.push_back({"main", row[0], true});
+    return things;
+  }
+
+  void present(const std::string&, const Grant&) override {}  // nobody asks
+  [[nodiscard]] std::string ddl_guard_script(const DdlGuard&) const override { return ""; }
+  [[nodiscard]] std::string ddl_guard_removal() const override { return ""; }
+  Sql<DdlGuard> read_ddl_guard() override { return DdlGuard{}; }
+  Sql<void> execute(const std::string& statements) override { return simple(statements); }
+
+  std::string advice(const SqlError& error) override {
+    if (error.kind != SqlError::Kind::kReadOnly) return "";
+    if (address_.open == address::Sqlite::Open::kReadOnly) {
+      return "The address in --database says mode=ro: write mode=rw, or leave it out.";
+    }
+    return ::access(path_.c_str(), W_OK) == 0 ? "" : "The file can only be read; to change that:\n  chmod u+w " + path_;
+  }
+  std::string advice(const SqlError& error, const Meaning&, bool) override { return advice(error); }
+
+  Result<Identity> identity() override {
+    std::error_code error;
+    const auto canonical = std::filesystem::weakly_canonical(path_, error);
+    Identity identity;
+    identity.system = "sqlite";
+    identity.database = error ? path_ : canonical.string();
+    // One file may be seen from many machines, so another place is no sign of a copy.
+    identity.place = place_of({machine(), identity.database});
+    return identity;
+  }
+  std::vector<std::pair<std::string, std::string>> exec_environment(const std::string&, const Grant&,
+                                                                    std::string_view) override {
+    return {};
+  }
+  Sql<SessionsLeft> sessions_named(const std::string&) override {
+    return SessionsLeft{false, {}, "SQLite has no sessions that could be looked at"};
+  }
+  std::vector<Finding> diagnose() override;
+
+ private:
+  [[nodiscard]] static std::filesystem::path directory_of(const std::string& path) {
+    const auto parent = std::filesystem::path(path).parent_path();
+    return parent.empty() ? std::filesystem::path(".") : parent;
+  }
+  [[nodiscard]] std::string lock_path() const { return path_ + "-syzygy"; }
+  [[nodiscard]] bool writes() const { return address_.open != address::Sqlite::Open::kReadOnly; }
+
+  // The file is not there. Where the address cannot mean that a new one is to be made, that is an error.
+  [[nodiscard]] Result<void> refuse_another_file() const {
+    const auto refuse = [&](const std::string& why) {
+      return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE", describe() + " does not exist" + why);
+    };
+    if (address_.open != address::Sqlite::Open::kCreate) {
+      return refuse(", and --database says mode=" + std::string(writes() ? "rw" : "ro") +
+                    ": a new one is made with mode=rwc, or without a mode.");
+    }
+    // SQLAlchemy's way to write a path in this directory.
+    const std::string here = path_.substr(1);
+    std::error_code error;
+    // In / both are one path, at which another process may have made the file just now.
+    const bool another = std::filesystem::absolute(here, error).lexically_normal() != path_;
+    if (address_.three_slashes && another && !here.starts_with('/') && std::filesystem::is_regular_file(here, error)) {
+      return refuse(", but " + printable(here, 200) + " does in this directory. Give --database sqlite:" + here +
+                    " for that one, or sqlite:" + path_ + " for a new one.");
+    }
+    return {};
+  }
+
+  // `of_file`: those that the file keeps; the others are the session's.
+  Sql<void> apply_pragmas(bool of_file) {
+    for (const auto& [name, value] : address_.pragmas) {
+      if ((name == "journal_mode" || name == "auto_vacuum") != of_file) continue;
+      if (auto set = simple("pragma " + name + " = " + value); !set) return set;
+    }
+    return {};
+  }
+
+  Sql<bool> taken(std::expected<bool, int> result) const {
+    if (result) return *result;
+    return std::unexpected(
+        SqlError{SqlError::Kind::kRights,
+                 "the lock file " + printable(lock_path(), 200) + ": " + std::strerror(result.error()), "", 0});
+  }
+
+  // SQLite's own way of waiting looks ten times a second in the end. Beside a writer that hardly ever rests, it misses
+  // the moments in which the file is free.
+  void wait_when_busy(sqlite3* db, Duration max) {
+    busy_max_ = max;
+    sqlite3_busy_handler(
+        db,
+        [](void* self, int looks) {
+          if (looks * kBusyPause >= static_cast<SqliteDriver*>(self)->busy_max_) return 0;
+          pause(kBusyPause, {});
+          return 1;
+        },
+        this);
+  }
+
+  // Without a WAL nobody reads from the moment on in which a transaction writes to the file, and by itself SQLite
+  // begins with that after 2 MB, in the middle of the migration.
+  void keep_readers() {
+    const auto size = rows_of("pragma page_size", {}, {});
+    const int page = size && !size->empty() ? std::atoi((*size)[0][0].c_str()) : 0;
+    if (page <= 0) return;
+    // Odd: of a number whose last eight bits are 0 SQLite understands "off".
+    static_cast<void>(simple("pragma cache_spill = " + std::to_string(kCacheBytesMax / page | 1)));
+  }
+
+  // SQLite uses a WAL again from its beginning, but never makes it smaller while the application has the file open.
+  void shorten_wal() {
+    std::error_code error;
+    const auto size = std::filesystem::file_size(path_ + "-wal", error);
+    if (error || size <= kWalBytesMax) return;
+    const Duration before = busy_max_;
+    wait_when_busy(db_.get(), kReadersMax);
+    static_cast<void>(simple("pragma wal_checkpoint(passive)"));  // the long part, beside those who write
+    static_cast<void>(simple("pragma wal_checkpoint(truncate)"));
+    wait_when_busy(db_.get(), before);
+  }
+
+  [[nodiscard]] Sql<void> usable() const {
+    if (connected_) return {};
+    return std::unexpected(SqlError{SqlError::Kind::kLost, "the file is not open", "", 0});
+  }
+
+  Sql<void> open(int flags) {
+    sqlite3* raw = nullptr;
+    const int code = sqlite3_open_v2(path_.c_str(), &raw, flags | SQLITE_OPEN_EXRESCODE, nullptr);
+    Database db(raw);
+    if (code != SQLITE_OK) {
+      return std::unexpected(
+          SqlError{SqlError::Kind::kRights, raw == nullptr ? "out of memory" : sqlite3_errmsg(raw), "", 0});
+    }
+    wait_when_busy(db.get(), options_.lock_timeout);
+    db_ = std::move(db);
+    connected_ = true;
+    // A file that is no database shows itself at the first read.
+    auto looked = rows_of("pragma schema_version", {}, {});
+    if (!looked && looked.error().kind != SqlError::Kind::kLockTimeout) {
+      SqlError error = looked.error();
+      disconnect();
+      return std::unexpected(std::move(error));
+    }
+    keep_readers();
+    return apply_pragmas(false);
+  }
+
+  Sql<void> simple(std::string_view sql) {
+    if (auto open_already = usable(); !open_already) return open_already;
+    if (db_ == nullptr) return {};  // reading what does not exist yet
+    auto rows = rows_of(sql, {}, {});
+    if (!rows) return std::unexpected(rows.error());
+    return {};
+  }
+
+  SqlError error_of(int code, std::string_view sql) {
+    SqlError error{SqlError::Kind::kRefused, sqlite3_errmsg(db_.get()), "", 0};
+    const int offset = sqlite3_error_offset(db_.get());
+    if (offset >= 0) {
+      const auto end = sql.begin() + std::min<std::ptrdiff_t>(offset, std::ssize(sql));
+      error.line = static_cast<std::size_t>(std::count(sql.begin(), end, '\n')) + 1;
+    }
+    switch (code & 0xff) {
+      case SQLITE_BUSY:
+      case SQLITE_LOCKED:
+        error.kind = SqlError::Kind::kLockTimeout;
+        break;
+      case SQLITE_INTERRUPT:
+        error.kind = SqlError::Kind::kCancelled;
+        break;
+      case SQLITE_READONLY:
+        error.kind = SqlError::Kind::kReadOnly;
+        break;
+      case SQLITE_PERM:
+      case SQLITE_CANTOPEN:
+      case SQLITE_AUTH:
+        error.kind = SqlError::Kind::kRights;
+        break;
+      case SQLITE_IOERR:
+        // Whether a COMMIT that met it stands is for a new look to say.
+        error.kind = SqlError::Kind::kLost;
+        disconnect();
+        break;
+      default:
+        break;
+    }
+    return error;
+  }
+
+  Sql<Rows> rows_of(std::string_view sql, const std::vector<std::string>& params, const std::stop_token& stop) {
+    sqlite3_stmt* raw = nullptr;
+    const char* tail = nullptr;
+    int code = sqlite3_prepare_v2(db_.get(), sql.data(), static_cast<int>(sql.size()), &raw, &tail);
+    Prepared statement(raw);
+    if (code != SQLITE_OK) return std::unexpected(error_of(code, sql));
+    if (raw == nullptr) return Rows{};
+    const std::string_view rest = sql.substr(static_cast<std::size_t>(tail - sql.data()));
+    if (rest.find_first_not_of(" \t\r\n;") != std::string_view::npos) {
+      return std::unexpected(
+          SqlError{SqlError::Kind::kRefused, "more than one statement where one was expected", "", 0});
+    }
+    for (std::size_t i = 0; i < params.size(); ++i) {
+      const int index = sqlite3_bind_parameter_index(raw, ("$" + std::to_string(i + 1)).c_str());
+      if (index == 0) continue;
+      sqlite3_bind_text64(raw, index, params[i].data(), params[i].size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+    }
+    Rows rows;
+    while ((code = sqlite3_step(raw)) == SQLITE_ROW) {
+      Row row;
+      for (int i = 0; i < sqlite3_column_count(raw); ++i) {
+        const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(raw, i));
+        row.emplace_back(text == nullptr ? "" : text);
+      }
+      // A migration's own SELECT may give any number of rows; nobody reads them.
+      if (!stop.stop_possible()) rows.push_back(std::move(row));
+    }
+    if (code != SQLITE_DONE) return std::unexpected(error_of(code, sql));
+    return rows;
+  }
+
+  address::Sqlite address_;
+  std::string path_;
+  TargetOptions options_;
+  Database db_;  // null while connected to a file that does not exist
+  LockFile lock_;
+  bool connected_ = false;
+  bool file_is_set_ = false;  // the pragmas that it keeps
+  Duration busy_max_{0};      // for the one writer that there can be
+};
+
+std::vector<Finding> SqliteDriver::diagnose() {
+  std::vector<Finding> findings;
+  findings.push_back({"server version", true, std::string("SQLite ") + sqlite3_libversion(), ""});
+  const std::string directory = directory_of(path_).string();
+  const bool directory_ok = ::access(directory.c_str(), W_OK | X_OK) == 0;
+  findings.push_back({"rights to migrate", directory_ok,
+                      directory_ok ? "the directory " + directory + " can be written"
+                                   : "the directory " + directory +
+                                         " cannot be written, and SQLite needs files beside "
+                                         "the database",
+                      directory_ok ? "" : "chmod u+wx " + directory});
+  if (db_ == nullptr) {
+    findings.push_back({"writable", true, "the file does not exist yet: the first migration creates it", ""});
+    return findings;
+  }
+  const bool read_only = sqlite3_db_readonly(db_.get(), "main") == 1;
+  findings.push_back({"writable", !read_only, read_only ? "the file can only be read" : "the file can be written",
+                      read_only ? "chmod u+w " + path_ : ""});
+  return findings;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Driver>> sqlite_driver(const std::string& url, const TargetOptions& options) {
+  auto address = address::read_sqlite(url);
+  if (!address) return std::unexpected(address.error());
+  TargetOptions own = options;
+  for (const auto& [name, value] : address->pragmas) {
+    if (name == "busy_timeout") own.lock_timeout = Duration{std::atoi(value.c_str())};
+  }
+  return std::make_unique<SqliteDriver>(std::move(*address), std::move(own));
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,260 @@
+#include "history/foreign.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <set>
+#include <string_view>
+
+#include "history/foreign/tool.h"
+#include "history/ledger.h"
+
+namespace syzygy::migration {
+namespace {
+
+const KnownStep* find(const std::vector<KnownStep>& directory, const StepId& id) {
+  const auto it = std::ranges::find_if(directory, [&](const KnownStep& step) { return same_id(step.id, id); });
+  return it == directory.end() ? nullptr : &*it;
+}
+
+std::unexpected<Error> refusal(std::string reason, std::string message) {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message));
+}
+
+// The table's versions as this directory calls them: which file of a number is the first, its rows do not tell.
+std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
+  std::vector<std::string> versions = theirs.versions;
+  if (theirs.scripts.empty()) return versions;
+  std::map<std::string_view, std::string_view> ids;
+  for (const KnownStep& step : directory) ids.emplace(step.script, step.id.value);
+  for (std::size_t i = 0; i < theirs.scripts.size(); ++i) {
+    if (const auto id = ids.find(theirs.scripts[i]); id != ids.end()) versions[i] = id->second;
+  }
+  return versions;
+}
+
+// What a table says of each step. Both sides may have thousands, so nothing is looked for row by row.
+class Said {
+ public:
+  Said(const ForeignHistory& theirs, const std::vector<KnownStep>& directory)
+      : theirs_(theirs), repeatables_(theirs.repeatables.begin(), theirs.repeatables.end()) {
+    for (const std::string& version : versions_in(theirs, directory)) {
+      keys_.insert(step_key(StepId{version}));
+      if (theirs.cumulative && (highest_.empty() || compare_ids(version, highest_) > 0)) highest_ = version;
+    }
+  }
+
+  [[nodiscard]] bool applied(const KnownStep& step) const {
+    if (step.repeatable) return repeatables_.contains({step.script, step.checksum});
+    std::string_view version = step.id.value;
+    if (version.ends_with(kBaselineSuffix)) version.remove_suffix(kBaselineSuffix.size());
+    if (!theirs_.baseline.empty() && compare_ids(version, theirs_.baseline) <= 0) return true;
+    if (theirs_.cumulative) return !highest_.empty() && compare_ids(step.id.value, highest_) <= 0;
+    return keys_.contains(step_key(step.id));
+  }
+
+ private:
+  const ForeignHistory& theirs_;
+  std::set<std::string> keys_;
+  std::string highest_;  // of a table that is cumulative
+  std::set<std::pair<std::string, std::string>> repeatables_;
+};
+
+// The first version that the table says is applied and the directory does not have: that is another one's, or an older
+// image. nullptr: it has them all.
+const std::string* first_unknown(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
+  std::set<std::string> known;
+  for (const KnownStep& step : directory) known.insert(step_key(step.id));
+  const auto found = std::ranges::find_if(theirs.versions, [&](const std::string& version) {
+    return !known.contains(step_key(StepId{version})) &&
+           (theirs.baseline.empty() || compare_ids(version, theirs.baseline) > 0);
+  });
+  return found == theirs.versions.end() ? nullptr : &*found;
+}
+
+// `table` as SQL spells it: app.flyway_schema_history, "My app".history
+bool is_at(std::string table, const ProjectSchemas& schemas) {
+  std::erase(table, '"');
+  return table == schemas.first + "." + schemas.history;
+}
+
+}  // namespace
+
+Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const ProjectSchemas& schemas) {
+  std::set<std::string> marks;  // a column of each tool's table that few others have
+  for (const ForeignTool* tool : foreign_tools()) marks.insert(words_of(tool->columns).front());
+  auto tables = db.find_tables({marks.begin(), marks.end()});
+  if (!tables) return std::unexpected(tables.error());
+  std::vector<ForeignHistory> histories;
+  for (const Driver::ForeignTable& table : *tables) {
+    const auto tool = tool_of(db, table);
+    if (!tool) return std::unexpected(tool.error());
+    if (*tool == nullptr) continue;
+    ForeignHistory history;
+    history.tool = (*tool)->name;
+    history.table = table.table;
+    history.readable = table.readable && (*tool)->read != nullptr;
+    if (history.readable) {
+      if (auto read = (*tool)->read(db, history); !read) return std::unexpected(read.error());
+    }
+    histories.push_back(std::move(history));
+  }
+  const auto own = std::ranges::find_if(
+      histories, [&](const ForeignHistory& one) { return !schemas.first.empty() && is_at(one.table, schemas); });
+  if (own == histories.end()) return histories;
+  for (ForeignHistory& one : histories) one.refuses = one.tool != own->tool || &one == &*own;
+  return histories;
+}
+
+bool may_be_of_sql_files(const ForeignHistory& theirs) {
+  const ForeignTool* tool = foreign_tool(theirs.tool);
+  return tool == nullptr || tool->runs_sql_files;
+}
+
+const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
+                                const std::vector<StepId>& adopted) {
+  std::set<std::string> ours;
+  for (const StepId& id : adopted) ours.insert(step_key(id));
+  const auto found = std::ranges::find_if(foreign, [&](const ForeignHistory& theirs) {
+    const ForeignTool* tool = foreign_tool(theirs.tool);
+    if (!theirs.readable || theirs.dirty || tool == nullptr || tool->keep == nullptr) return false;
+    if (tool->knows != nullptr && !std::ranges::all_of(directory, tool->knows)) return false;
+    const Said said(theirs, directory);
+    return first_unknown(theirs, directory) == nullptr && std::ranges::all_of(directory, [&](const KnownStep& step) {
+             return said.applied(step) == ours.contains(step_key(step.id));
+           });
+  });
+  return found == foreign.end() ? nullptr : &*found;
+}
+
+std::string left_half_way(const ForeignHistory& theirs) {
+  const std::string version = !theirs.half_way.empty()  ? theirs.half_way
+                              : theirs.versions.empty() ? "(none)"
+                                                        : theirs.versions.back();
+  const ForeignTool* tool = foreign_tool(theirs.tool);
+  return theirs.tool + " left migration " + version + " half-way: its row in " + theirs.table +
+         " says so. Bring the database into a known state, clear the mark with " +
+         std::string(tool == nullptr ? "the tool's own means" : tool->clears_mark);
+}
+
+Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
+                                             const std::vector<KnownStep>& directory, const std::optional<StepId>& at) {
+  if (at.has_value()) {
+    if (at->value == "zero") return std::vector<KnownStep>{};
+    const KnownStep* last = find(directory, *at);
+    if (last == nullptr) {
+      return refusal("STEP_UNKNOWN", "The migrations directory has no " + at->value +
+                                         ", which --at names. It ends with " +
+                                         (directory.empty() ? "nothing" : directory.back().id.value) +
+                                         "; `--at zero` adopts nothing and starts afresh.");
+    }
+    return std::vector<KnownStep>(directory.begin(), directory.begin() + (last - directory.data()) + 1);
+  }
+
+  std::vector<const ForeignHistory*> usable;
+  for (const ForeignHistory& history : foreign) {
+    if (history.refuses && history.readable) usable.push_back(&history);
+  }
+  if (usable.size() > 1) {
+    // Where several applications share the database, one table is this directory's.
+    std::erase_if(usable, [&](const ForeignHistory* one) {
+      return one->versions.empty() || first_unknown(*one, directory) != nullptr;
+    });
+  }
+  if (usable.size() != 1) {
+    std::string which;
+    for (const ForeignHistory& history : foreign)
+      which += (which.empty() ? "" : ", ") + history.tool + "'s " + history.table;
+    return refusal(
+        "NOTHING_TO_ADOPT",
+        (which.empty() || foreign.size() == 1
+             ? "No history table of another tool that can be read was found in this database" +
+                   (which.empty() ? std::string() : " (seen: " + which + ")")
+             : "Several tools' history tables stand in this database: " + which) +
+            ". Say up to which migration everything is applied: syzygy history adopt --at ID (or --at zero).");
+  }
+  const ForeignHistory& theirs = *usable.front();
+  if (theirs.dirty) {
+    return refusal("FOREIGN_DIRTY", left_half_way(theirs) + ", and adopt again; or say --at ID.");
+  }
+  if (const std::string* version = first_unknown(theirs, directory)) {
+    return refusal(
+        "FOREIGN_UNKNOWN_VERSION",
+        theirs.tool + "'s " + theirs.table + " says that " + *version +
+            " is applied, and the migrations directory has no such migration: an older image, or another "
+            "directory. Give the right --dir, or --at ID; --at zero, if that table is another application's.");
+  }
+  const Said said(theirs, directory);
+  std::vector<KnownStep> adopted;
+  std::ranges::copy_if(directory, std::back_inserter(adopted),
+                       [&](const KnownStep& step) { return said.applied(step); });
+  return adopted;
+}
+
+Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directory,
+               const std::vector<StepId>& applied) {
+  std::set<std::string> ours;
+  for (const StepId& id : applied) ours.insert(step_key(id));
+  Drift drift;
+  bool stays_in_a_gap = false;
+  if (kept.cumulative) {
+    const ForeignVersion can_say = foreign_version(directory, applied);
+    stays_in_a_gap = !can_say.possible;
+    const std::optional<std::string> says =
+        kept.versions.empty() ? std::nullopt : std::optional(step_key(StepId{kept.versions.back()}));
+    if (can_say.possible && says == can_say.version) return drift;
+    const bool ours_too = says && ours.contains(*says);
+    if (says && !ours_too && find(directory, StepId{*says}) == nullptr) return drift;  // a newer image's
+    // It stayed behind when what is applied was no prefix.
+    if (!can_say.possible && (ours_too || !says)) return drift;
+  }
+  const Said said(kept, directory);
+  for (const KnownStep& step : directory) {
+    const bool theirs = said.applied(step);
+    const bool here = ours.contains(step_key(step.id));
+    if (theirs && !here) drift.applied.push_back(step);
+    if (here && !theirs && !step.repeatable && !stays_in_a_gap && is_number(step_key(step.id).substr(0, 1))) {
+      drift.reverted.push_back(step.id);
+    }
+  }
+  return drift;
+}
+
+std::string to_text(const KeptTable& kept) { return kept.tool + " " + kept.table; }
+
+std::optional<KeptTable> kept_table(std::string_view text) {
+  if (text.empty()) return std::nullopt;
+  const auto space = text.find(' ');
+  // As the first version spelled it, which kept no other.
+  if (space == std::string_view::npos) return KeptTable{"golang-migrate", std::string(text)};
+  return KeptTable{std::string(text.substr(0, space)), std::string(text.substr(space + 1))};
+}
+
+Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::vector<KnownStep>& directory,
+               const std::vector<StepId>& applied, Duration took, const std::string& who) {
+  const ForeignTool* tool = foreign_tool(kept.tool);
+  if (tool == nullptr || tool->keep == nullptr) return {};
+  const KnownStep* found = find(directory, step.id);
+  return tool->keep(db, {.table = kept.table,
+                         .up = step.direction == Direction::kUp,
+                         .step = found != nullptr ? *found : KnownStep{step.id, step.content},
+                         .directory = directory,
+                         .applied = applied,
+                         .took = took,
+                         .who = who});
+}
+
+ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied) {
+  std::set<std::string> keys;
+  for (const StepId& id : applied) keys.insert(step_key(id));
+  std::size_t prefix = 0;
+  while (prefix < directory.size() && keys.erase(step_key(directory[prefix].id)) != 0) ++prefix;
+  // Something applied above a gap, or unknown to this directory, has no place in a single number.
+  if (!keys.empty()) return {};
+  if (prefix == 0) return {true, std::nullopt};
+  const std::string version = step_key(directory[prefix - 1].id);
+  if (!is_number(version)) return {};
+  return {true, version};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,50 @@
+// Atlas: a row for each version, with how many of its statements were run.
+#include "history/foreign/tool.h"
+
+namespace syzygy::migration {
+namespace {
+
+Sql<void> read_atlas(Driver& db, ForeignHistory& history) {
+  // As for Atlas itself, only the last row can be half done, and none that `atlas migrate set` has settled.
+  const std::string half_done =
+      "applied <> total and type <> 1 and (type & 4) = 0 and version = (select max(version) from {table} where version "
+      "not like '.%')";
+  auto versions = ask_list(db, history.table,
+                           "select version from {table} where type <> 1 and version not like '.%' and not (" +
+                               half_done + ") order by version");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  auto baseline = ask_list(db, history.table, "select version from {table} where type = 1 order by version desc");
+  if (!baseline) return std::unexpected(baseline.error());
+  if (!baseline->empty()) history.baseline = baseline->front();
+  auto unfinished = ask_list(db, history.table, "select version from {table} where " + half_done);
+  if (!unfinished) return std::unexpected(unfinished.error());
+  history.dirty = !unfinished->empty();
+  if (history.dirty) history.half_way = unfinished->front();
+  return {};
+}
+
+bool knows_atlas(const KnownStep& step) { return !step.checksum.empty() && !step.checksum.contains(':'); }
+
+Sql<void> keep_atlas(Driver& db, const KeptStep& kept) {
+  const KnownStep& step = kept.step;
+  if (!knows_atlas(step)) return {};  // the directory is not Atlas' any more
+  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", {step.id.value}); !gone || !kept.up) {
+    return gone;
+  }
+  const std::string count = std::to_string(step.statements);
+  return write(db, kept.table,
+               "insert into {table} (version, description, type, applied, total, executed_at, execution_time, hash, "
+               "operator_version) values ($1, $2, 2, $3, $4, current_timestamp, $5, $6, 'Syzygy')",
+               {step.id.value, step.name, count, count, std::to_string(kept.took.count() * 1'000'000), step.checksum});
+}
+
+}  // namespace
+
+const ForeignTool kAtlasTable{.name = "Atlas",
+                              .columns = "total version type applied hash",
+                              .read = read_atlas,
+                              .keep = keep_atlas,
+                              .knows = knows_atlas};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,36 @@
+// dbmate: one column, a row for each version.
+#include "history/foreign/tool.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool fits_dbmate(const Driver::ForeignTable& table) {
+  const std::string& type = table.types.front();
+  return type.starts_with("character varying") || type.starts_with("varchar");
+}
+
+Sql<void> read_dbmate(Driver& db, ForeignHistory& history) {
+  auto versions = ask_list(db, history.table, "select version from {table} order by version");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  return {};
+}
+
+Sql<void> keep_dbmate(Driver& db, const KeptStep& kept) {
+  const std::vector<std::string> version{kept.step.id.value};
+  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", version); !gone || !kept.up) {
+    return gone;
+  }
+  return write(db, kept.table, "insert into {table} (version) values ($1)", version);
+}
+
+}  // namespace
+
+const ForeignTool kDbmateTable{.name = "dbmate",
+                               .columns = "version",
+                               .only_these = true,
+                               .fits = fits_dbmate,
+                               .read = read_dbmate,
+                               .keep = keep_dbmate};
+
+}  // namespace syzygy::migration

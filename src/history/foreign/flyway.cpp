@@ -1,0 +1,78 @@
+// Flyway: a row for everything that it ever did, with the checksum of the file; repeatable migrations have no version.
+#include <algorithm>
+
+#include "history/foreign/tool.h"
+#include "migration/source/formats.h"
+
+namespace syzygy::migration {
+namespace {
+
+// `flyway baseline`, and B files, as Flyway's versions have called them. Each stands for all up to its version.
+constexpr std::string_view kBaselines =
+    "('BASELINE', 'SQL_BASELINE', 'JDBC_BASELINE', 'SQL_STATE_SCRIPT', 'JDBC_STATE_SCRIPT')";
+
+Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
+  auto versions = ask_list(db, history.table,
+                           "select version from {table} f where success and version is not null and type not in " +
+                               std::string(kBaselines) +
+                               " and type <> 'DELETE' and type not like 'UNDO%' and installed_rank = (select "
+                               "max(installed_rank) from {table} g where g.version = "
+                               "f.version and g.success) order by installed_rank");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  auto baseline = ask_list(db, history.table,
+                           "select version from {table} where success and type in " + std::string(kBaselines) +
+                               " order by installed_rank desc");
+  if (!baseline) return std::unexpected(baseline.error());
+  if (!baseline->empty()) history.baseline = baseline->front();
+  auto repeatables = ask(
+      db, history.table,
+      "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
+      "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)");
+  if (!repeatables) return std::unexpected(repeatables.error());
+  for (const Row& row : *repeatables) history.repeatables.emplace_back(row[0], row[1]);
+  auto failed = ask_list(db, history.table, "select version from {table} where not success");
+  if (!failed) return std::unexpected(failed.error());
+  history.dirty = !failed->empty();
+  if (history.dirty) history.half_way = failed->front();
+  return {};
+}
+
+// Its checksum is a number; refinery's stands behind it.
+std::string sum_of(const KnownStep& step) { return step.checksum.substr(0, step.checksum.find(kRefinerySum)); }
+
+bool knows_flyway(const KnownStep& step) {
+  const std::string sum = sum_of(step);
+  return is_number(sum.substr(sum.starts_with('-') ? 1 : 0));
+}
+
+Sql<void> keep_flyway(Driver& db, const KeptStep& kept) {
+  const KnownStep& step = kept.step;
+  if (!knows_flyway(step)) return {};  // the directory is not Flyway's any more
+  std::string version = step.id.value;
+  const bool baseline = version.ends_with(kBaselineSuffix);
+  if (baseline) version.resize(version.size() - kBaselineSuffix.size());
+  if (!kept.up) return write(db, kept.table, "delete from {table} where version = $1", {version});
+  std::string description = step.name;
+  std::ranges::replace(description, '_', ' ');
+  std::vector<std::string> params{description, step.script, sum_of(step), std::string(kept.who.substr(0, 100)),
+                                  std::to_string(kept.took.count())};
+  if (!step.repeatable) params.push_back(version);
+  return write(db, kept.table,
+               "insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
+               "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
+                   std::string(step.repeatable ? "null" : "$6") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
+                   "', $2, cast($3 as integer), $4, cast($5 as integer), true from {table}",
+               params);
+}
+
+}  // namespace
+
+const ForeignTool kFlywayTable{.name = "Flyway",
+                               .columns = "installed_rank version type script checksum success",
+                               .read = read_flyway,
+                               .keep = keep_flyway,
+                               .knows = knows_flyway,
+                               .clears_mark = "`flyway repair`"};
+
+}  // namespace syzygy::migration

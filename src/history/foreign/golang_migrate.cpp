@@ -1,0 +1,35 @@
+// golang-migrate: one row, the highest version, which stands for everything below it.
+#include "history/foreign.h"
+#include "history/foreign/tool.h"
+
+namespace syzygy::migration {
+namespace {
+
+Sql<void> read_golang_migrate(Driver& db, ForeignHistory& history) {
+  history.cumulative = true;
+  auto versions = ask_list(db, history.table, "select version from {table} order by version");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  auto dirty = ask_list(db, history.table, "select version from {table} where dirty");
+  if (!dirty) return std::unexpected(dirty.error());
+  history.dirty = !dirty->empty();
+  return {};
+}
+
+Sql<void> keep_golang_migrate(Driver& db, const KeptStep& kept) {
+  const ForeignVersion version = foreign_version(kept.directory, kept.applied);
+  if (!version.possible) return {};
+  if (auto gone = write(db, kept.table, "delete from {table}"); !gone || !version.version) return gone;
+  return write(db, kept.table, "insert into {table} (version, dirty) values ($1, false)", {*version.version});
+}
+
+}  // namespace
+
+const ForeignTool kGolangMigrateTable{.name = "golang-migrate",
+                                      .columns = "dirty version",
+                                      .only_these = true,
+                                      .read = read_golang_migrate,
+                                      .keep = keep_golang_migrate,
+                                      .clears_mark = "the tool's own `force`"};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,31 @@
+// goose: a row for each time that a version went up or down; the last one of a version counts.
+#include "history/foreign/tool.h"
+#include "history/ledger.h"
+
+namespace syzygy::migration {
+namespace {
+
+Sql<void> read_goose(Driver& db, ForeignHistory& history) {
+  auto versions = ask_list(db, history.table,
+                           "select version_id from {table} g where is_applied and version_id > 0 and id = (select "
+                           "max(id) from {table} h where h.version_id = g.version_id) order by version_id");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  return {};
+}
+
+Sql<void> keep_goose(Driver& db, const KeptStep& kept) {
+  const std::vector<std::string> version{step_key(kept.step.id)};
+  if (!is_number(version.front())) return {};
+  if (auto gone = write(db, kept.table, "delete from {table} where version_id = $1", version); !gone || !kept.up) {
+    return gone;
+  }
+  return write(db, kept.table, "insert into {table} (version_id, is_applied) values ($1, true)", version);
+}
+
+}  // namespace
+
+const ForeignTool kGooseTable{
+    .name = "goose", .columns = "is_applied version_id id", .read = read_goose, .keep = keep_goose};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,45 @@
+// sqlx: a row for each version, with the SHA-384 of its file.
+#include <algorithm>
+
+#include "history/foreign/tool.h"
+#include "history/ledger.h"
+#include "migration/source/formats.h"
+
+namespace syzygy::migration {
+namespace {
+
+Sql<void> read_sqlx(Driver& db, ForeignHistory& history) {
+  return read_versions(db, history, "select version from {table} where success order by version",
+                       "select version from {table} where not success order by version");
+}
+
+bool knows_sqlx(const KnownStep& step) { return step.checksum.starts_with(kSqlxSum) && is_number(step_key(step.id)); }
+
+Sql<void> keep_sqlx(Driver& db, const KeptStep& kept) {
+  if (!knows_sqlx(kept.step)) return {};  // the directory is not sqlx's any more
+  const std::string version = step_key(kept.step.id);
+  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", {version}); !gone || !kept.up) {
+    return gone;
+  }
+  std::string description = kept.step.name;
+  std::ranges::replace(description, '_', ' ');
+  const std::string sum = db.bytes(std::string_view(kept.step.checksum).substr(kSqlxSum.size()));
+  return write(
+      db, kept.table,
+      "insert into {table} (version, description, installed_on, success, checksum, execution_time) values ($1, "
+      "$2, current_timestamp, true, " +
+          sum + ", $3)",
+      {version, description, std::to_string(kept.took.count() * 1'000'000)});
+}
+
+}  // namespace
+
+const ForeignTool kSqlxTable{.name = "sqlx",
+                             .columns = "installed_on version description success checksum execution_time",
+                             .only_these = true,
+                             .read = read_sqlx,
+                             .keep = keep_sqlx,
+                             .knows = knows_sqlx,
+                             .clears_mark = "`delete from _sqlx_migrations where not success`"};
+
+}  // namespace syzygy::migration

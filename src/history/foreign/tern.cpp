@@ -1,0 +1,26 @@
+// tern: one row, the number of the last migration, 0 for none; it stands for everything below it.
+#include "history/foreign.h"
+#include "history/foreign/tool.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool fits_tern(const Driver::ForeignTable& table) { return table.types.front() == "integer"; }
+
+Sql<void> read_tern(Driver& db, ForeignHistory& history) {
+  history.cumulative = true;
+  return read_versions(db, history, "select version from {table} where version > 0 order by version");
+}
+
+Sql<void> keep_tern(Driver& db, const KeptStep& kept) {
+  const ForeignVersion version = foreign_version(kept.directory, kept.applied);
+  if (!version.possible) return {};
+  return write(db, kept.table, "update {table} set version = $1", {version.version.value_or("0")});
+}
+
+}  // namespace
+
+const ForeignTool kTernTable{
+    .name = "tern", .columns = "version", .only_these = true, .fits = fits_tern, .read = read_tern, .keep = keep_tern};
+
+}  // namespace syzygy::migration

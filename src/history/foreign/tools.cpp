@@ -1,0 +1,170 @@
+#include <algorithm>
+#include <sstream>
+
+#include "history/foreign/tool.h"
+
+namespace syzygy::migration {
+namespace {
+
+// Others may have such columns, too: only a table whose name says so is a history.
+bool says_migration(const Driver::ForeignTable& table) {
+  std::string name = table.name;
+  std::ranges::transform(name, name.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
+  return name.contains("migrat");
+}
+
+// Of these only the presence is known. The first ones run SQL files; the others programs, or files of their own.
+constexpr ForeignTool kLiquibase{.name = "Liquibase", .columns = "orderexecuted id author filename"};
+constexpr ForeignTool kMyBatis{
+    .name = "MyBatis Migrations", .columns = "applied_at id description", .only_these = true};
+constexpr ForeignTool kDbdeploy{.name = "dbdeploy", .columns = "change_number description"};
+constexpr ForeignTool kPlay{.name = "Play", .columns = "revert_script apply_script hash"};
+constexpr ForeignTool kDrizzle{
+    .name = "Drizzle", .columns = "hash id created_at", .only_these = true, .fits = says_migration};
+constexpr ForeignTool kRails{.name = "Rails",
+                             .columns = "version",
+                             .only_these = true,
+                             .beside = "ar_internal_metadata",
+                             .runs_sql_files = false};
+constexpr ForeignTool kEcto{
+    .name = "Ecto", .columns = "inserted_at version", .only_these = true, .runs_sql_files = false};
+constexpr ForeignTool kDjango{
+    .name = "Django", .columns = "app name applied id", .only_these = true, .runs_sql_files = false};
+constexpr ForeignTool kAlembic{
+    .name = "Alembic", .columns = "version_num", .only_these = true, .runs_sql_files = false};
+constexpr ForeignTool kKnex{.name = "Knex", .columns = "migration_time name batch", .runs_sql_files = false};
+constexpr ForeignTool kLaravel{
+    .name = "Laravel", .columns = "migration id batch", .only_these = true, .runs_sql_files = false};
+constexpr ForeignTool kTypeOrm{.name = "TypeORM",
+                               .columns = "timestamp id name",
+                               .only_these = true,
+                               .fits = says_migration,
+                               .runs_sql_files = false};
+constexpr ForeignTool kEntityFramework{
+    .name = "Entity Framework", .columns = "migrationid productversion", .only_these = true, .runs_sql_files = false};
+constexpr ForeignTool kPhinx{
+    .name = "Phinx", .columns = "migration_name version start_time end_time", .runs_sql_files = false};
+constexpr ForeignTool kDoctrine{
+    .name = "Doctrine", .columns = "executed_at version execution_time", .only_these = true, .runs_sql_files = false};
+
+std::string filled(std::string_view text, std::string_view table) {
+  constexpr std::string_view kPlace = "{table}";
+  std::string sql(text);
+  for (std::size_t at = sql.find(kPlace); at != std::string::npos; at = sql.find(kPlace, at + table.size())) {
+    sql.replace(at, kPlace.size(), table);
+  }
+  return sql;
+}
+
+// `table` as SQL spells it, with another name in the same schema.
+std::string neighbour(const Driver::ForeignTable& table, std::string_view name) {
+  std::string spelled = table.table;
+  const auto at = spelled.rfind(table.name);
+  return at == std::string::npos ? std::string(name) : spelled.replace(at, table.name.size(), name);
+}
+
+}  // namespace
+
+const std::vector<const ForeignTool*>& foreign_tools() {
+  static const std::vector<const ForeignTool*> known = {&kGolangMigrateTable,
+                                                        &kRails,
+                                                        &kDbmateTable,
+                                                        &kTernTable,
+                                                        &kGooseTable,
+                                                        &kFlywayTable,
+                                                        &kAtlasTable,
+                                                        &kSqlxTable,
+                                                        &kPrismaTable,
+                                                        &kDieselTable,
+                                                        &kSupabaseTable,
+                                                        &kSqlMigrateTable,
+                                                        &kNodePgMigrateTable,
+                                                        &kRefineryTable,
+                                                        &kLiquibase,
+                                                        &kMyBatis,
+                                                        &kDbdeploy,
+                                                        &kPlay,
+                                                        &kDrizzle,
+                                                        &kEcto,
+                                                        &kDjango,
+                                                        &kAlembic,
+                                                        &kKnex,
+                                                        &kLaravel,
+                                                        &kTypeOrm,
+                                                        &kEntityFramework,
+                                                        &kPhinx,
+                                                        &kDoctrine};
+  return known;
+}
+
+const ForeignTool* foreign_tool(std::string_view name) {
+  const auto found = std::ranges::find(foreign_tools(), name, &ForeignTool::name);
+  return found == foreign_tools().end() ? nullptr : *found;
+}
+
+Sql<const ForeignTool*> tool_of(Driver& db, const Driver::ForeignTable& table) {
+  for (const ForeignTool* tool : foreign_tools()) {
+    const std::vector<std::string> wanted = words_of(tool->columns);
+    if (tool->only_these && wanted.size() != table.columns.size()) continue;
+    const bool has_them = std::ranges::all_of(wanted, [&](const std::string& column) {
+      return std::ranges::find(table.columns, column) != table.columns.end();
+    });
+    if (!has_them || (tool->fits != nullptr && !tool->fits(table))) continue;
+    if (!tool->beside.empty()) {
+      auto there = db.has_table(neighbour(table, tool->beside));
+      if (!there) return std::unexpected(there.error());
+      if (!*there) continue;
+    }
+    return tool;
+  }
+  return nullptr;
+}
+
+std::vector<std::string> words_of(std::string_view text) {
+  std::istringstream rest{std::string(text)};
+  std::vector<std::string> words;
+  for (std::string word; rest >> word;) words.push_back(word);
+  return words;
+}
+
+bool is_number(std::string_view text) {
+  return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+std::string version_in(std::string_view name) {
+  const auto end = name.find_first_not_of("0123456789");
+  return std::string(end == 0 ? name : name.substr(0, end));
+}
+
+Sql<Rows> ask(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
+  return db.query(filled(sql, table), params);
+}
+
+Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
+  auto rows = ask(db, table, sql, params);
+  if (!rows) return std::unexpected(std::move(rows.error()));
+  return {};
+}
+
+Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql) {
+  auto rows = ask(db, table, sql);
+  if (!rows) return std::unexpected(std::move(rows.error()));
+  std::vector<std::string> list;
+  list.reserve(rows->size());
+  for (Row& row : *rows) list.push_back(std::move(row[0]));
+  return list;
+}
+
+Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way) {
+  auto names = ask_list(db, history.table, applied);
+  if (!names) return std::unexpected(names.error());
+  for (const std::string& name : *names) history.versions.push_back(version_in(name));
+  if (half_way.empty()) return {};
+  auto left = ask_list(db, history.table, half_way);
+  if (!left) return std::unexpected(left.error());
+  history.dirty = !left->empty();
+  if (history.dirty) history.half_way = left->front();
+  return {};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,22 @@
+#include "history/records.h"
+
+namespace syzygy::migration {
+
+std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
+  std::vector<KnownStep> steps;
+  steps.reserve(directory.size());
+  for (const Migration& migration : directory) {
+    steps.push_back({migration.id, migration.up.content, migration.name, migration.script, migration.checksum,
+                     migration.statements, migration.repeatable});
+  }
+  return steps;
+}
+
+std::vector<AppliedStep> applied_steps(const Snapshot& snapshot) {
+  std::vector<AppliedStep> steps;
+  steps.reserve(snapshot.applied.size());
+  for (const AppliedRow& row : snapshot.applied) steps.push_back(row.step);
+  return steps;
+}
+
+}  // namespace syzygy::migration
