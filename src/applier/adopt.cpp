@@ -71,6 +71,7 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
                                         : source->tool + "'s " + source->table;
     adoption.kept = source != nullptr;
     auto written = ledger_.write_adoption(adoption.kept ? to_text(KeptTable{source->tool, source->table}) : "");
+    if (written) written = ledger_.write_schema(who);
     if (!written) return std::unexpected(written.error());
     auto logged = ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
                                        std::to_string(steps->size()) + " steps from " + adoption.from, std::string(who),

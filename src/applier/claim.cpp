@@ -25,7 +25,7 @@ void GuardedTarget::tell_blocked(const std::optional<Blocker>& blocker, BlockedP
   tell(progress, {.kind = Progress::Kind::kBlocked, .text = by + words_of(blocker), .blocker = blocker});
   // A break-glass run was asked for by an operator, by name: only another operator ends it.
   if (policy != BlockedPolicy::kTerminate || !blocker || blocker->pid == 0 || blocker->break_glass) return;
-  auto ended = db_->terminate(blocker->pid);
+  auto ended = db_->sessions()->terminate(blocker->pid);
   std::string said = ended ? (*ended ? "told to end: " : "already gone: ") + blocker->session
                            : "may not be told to end: " + ended.error().words;
   if (said == told) return;

@@ -6,21 +6,21 @@
 namespace syzygy::migration {
 
 Result<std::string> GuardedTarget::ddl_guard_script(const DdlGuard& guard) {
-  std::string script = db_->ddl_guard_script(guard);
-  if (!script.empty()) return script;
+  if (const DdlGuarding* guarding = db_->ddl_guarding()) return guarding->install_script(guard);
   return failure(ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
                  describe() + " has no event triggers: only PostgreSQL can look at the token of a wrapped tool.");
 }
 
 Result<DdlGuard> GuardedTarget::ddl_guard() {
-  return reading<DdlGuard>("look for the guard of DDL", [&] { return db_->read_ddl_guard(); });
+  if (db_->ddl_guarding() == nullptr) return DdlGuard{};
+  return reading<DdlGuard>("look for the guard of DDL", [&] { return db_->ddl_guarding()->read_guard(); });
 }
 
 Result<void> GuardedTarget::change_ddl_guard(const std::string& script, const AuditEntry& entry) {
   std::optional<Error> refused;
   auto done = reading<bool>("change the guard of DDL", [&]() -> Sql<bool> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
-    if (auto run = db_->execute(script); !run) {
+    if (auto run = db_->ddl_guarding()->run_script(script); !run) {
       if (run.error().kind != SqlError::Kind::kRights) return std::unexpected(run.error());
       refused =
           Error{ErrorCode::kPermissionDenied,
@@ -54,8 +54,8 @@ Result<bool> GuardedTarget::remove_ddl_guard(std::string_view who, std::string_v
   auto stands = ddl_guard();
   if (!stands) return std::unexpected(stands.error());
   if (stands->mode == DdlGuard::Mode::kNone) return false;
-  auto done = change_ddl_guard(db_->ddl_guard_removal(), {"guard", StepId{}, "removed", std::string(who),
-                                                          std::string(reason), Instant{}, Token{}});
+  auto done = change_ddl_guard(db_->ddl_guarding()->removal_script(), {"guard", StepId{}, "removed", std::string(who),
+                                                                       std::string(reason), Instant{}, Token{}});
   if (!done) return std::unexpected(done.error());
   return true;
 }

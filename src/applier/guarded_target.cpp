@@ -15,12 +15,11 @@ constexpr Duration kYoung{60'000};  // PostgreSQL writes its log within a second
 
 }  // namespace
 
-void tell(const OnProgress& progress, const Progress& said) {
-  if (progress) progress(said);
-}
-
-GuardedTarget::GuardedTarget(std::unique_ptr<Driver> driver, TargetOptions options)
-    : options_(std::move(options)), db_(std::move(driver)), ledger_(*db_, options_.application) {}
+GuardedTarget::GuardedTarget(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options)
+    : options_(std::move(options)),
+      db_(std::move(driver)),
+      replicas_(std::move(replicas)),
+      ledger_(*db_, options_.application) {}
 
 Result<Identity> GuardedTarget::identity() {
   auto fence = reading<std::optional<Ledger::Fence>>("read the fence", [&]() -> Sql<std::optional<Ledger::Fence>> {
@@ -136,6 +135,7 @@ Result<std::string> GuardedTarget::rebind(std::string_view who, std::string_view
     // does not know it, and would take it for lost. Only a run that no fence guards may still be going on.
     const bool over = (*fence)->claim.fenced || (*fence)->claim.ended;
     if (written && over) written = ledger_.forget_claims();
+    if (written) written = ledger_.write_schema(who);
     if (written) {
       written = ledger_.write_audit({"rebind", StepId{},
                                      "from " + (stood.empty() ? "no name" : stood) + " to " + options_.target,
@@ -170,56 +170,38 @@ Sql<Snapshot> GuardedTarget::read_snapshot(const RoundId& round) {
 }
 
 Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
-  Snapshot snap;
-  auto version = ledger_.version();
-  if (!version) return std::unexpected(version.error());
-  if (*version != 0) {
-    auto fence = ledger_.fence();
-    if (!fence) return std::unexpected(fence.error());
-    if (fence->has_value()) {
-      snap.prepared = true;
-      snap.adopted = (*fence)->adopted;
-      // What came along in a copy says nothing about this database but its history. (prepare() writes that down.)
-      const bool copied = is_copied((*fence)->id, here_);
-      if (!copied) {
-        snap.id = (*fence)->id;
-        snap.target = (*fence)->target;
-        snap.claim = (*fence)->claim;
-      }
-      auto applied = ledger_.applied();
-      if (!applied) return std::unexpected(applied.error());
-      snap.applied = std::move(*applied);
-      auto recent = ledger_.recent();
-      if (!recent) return std::unexpected(recent.error());
-      snap.recent = std::move(*recent);
-      auto begun = ledger_.begun();
-      if (!begun) return std::unexpected(begun.error());
-      snap.begun = std::move(*begun);
-      if (!copied) {
-        auto last = ledger_.last_outcome();
-        if (!last) return std::unexpected(last.error());
-        snap.last_outcome = std::move(*last);
-      }
-      if (!round.empty()) {
-        auto outcome = ledger_.outcome_of(round);
-        if (!outcome) return std::unexpected(outcome.error());
-        snap.outcome = std::move(*outcome);
-      }
-    }
-    auto foreign = read_foreign(*db_, options_.schemas);
-    if (!foreign) return std::unexpected(foreign.error());
-    snap.foreign = std::move(*foreign);
-    if (fence->has_value()) {
-      const auto kept = kept_table((*fence)->kept_table);
-      for (ForeignHistory& history : snap.foreign) {
-        history.kept = kept && history.table == kept->table && history.tool == kept->tool;
-      }
-    }
-    return snap;
-  }
-  auto foreign = read_foreign(*db_, options_.schemas);
+  auto read = ledger_.read_all(round, foreign_candidates(*db_));
+  if (!read) return std::unexpected(read.error());
+  auto foreign = read_foreign(*db_, read->also, options_.schemas);
   if (!foreign) return std::unexpected(foreign.error());
+  Snapshot snap;
   snap.foreign = std::move(*foreign);
+  kept_.emplace();
+  if (!read->fence) return snap;
+
+  const Ledger::Fence& fence = *read->fence;
+  snap.prepared = true;
+  snap.adopted = fence.adopted;
+  // Of a copy, only the history describes this database. prepare() records that.
+  if (!is_copied(fence.id, here_)) {
+    snap.id = fence.id;
+    snap.target = fence.target;
+    snap.claim = fence.claim;
+    snap.last_outcome = std::move(read->last_outcome);
+  }
+  snap.applied = std::move(read->applied);
+  snap.recent = std::move(read->recent);
+  snap.begun = std::move(read->begun);
+  snap.outcome = std::move(read->outcome);
+  snap.other_schema = std::move(read->other_schema);
+  kept_->table = fence.kept_table;
+  if (!fence.kept_table.empty()) {
+    for (const AppliedRow& row : snap.applied) kept_->applied.push_back(row.step.id);
+  }
+  const auto kept = kept_table(fence.kept_table);
+  for (ForeignHistory& history : snap.foreign) {
+    history.kept = kept && history.table == kept->table && history.tool == kept->tool;
+  }
   return snap;
 }
 
@@ -233,14 +215,12 @@ Result<Snapshot> GuardedTarget::snapshot(const RoundId& round) {
     if (auto begun = db_->begin_read(); !begun) return std::unexpected(begun.error());
     auto snap = read_snapshot(round);
     if (!snap) return snap;
-    if (auto done = db_->commit(); !done) return std::unexpected(done.error());
     // What is read here may be the success that somebody is told, and the server may still lose a commit this young.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
     const auto young = [now](const AppliedRow& row) { return row.at + kYoung > now; };
-    if (std::ranges::any_of(snap->applied, young)) {
-      if (auto stands = db_->make_durable({}); !stands) return std::unexpected(stands.error());
-    }
+    const bool durable = !here_.standby && std::ranges::any_of(snap->applied, young);
+    if (auto done = db_->end_read(durable); !done) return std::unexpected(done.error());
     return snap;
   });
 }
@@ -263,6 +243,10 @@ Result<std::vector<AuditEntry>> GuardedTarget::audit() {
   });
 }
 
+Result<void> GuardedTarget::await_replicas(const OnProgress& progress, std::stop_token stop) {
+  return replicas_.await(*db_, options_, progress, stop);
+}
+
 Result<bool> GuardedTarget::mark_ended(Token token, const IncarnationId& incarnation) {
   return reading<bool>("note the end of the run", [&]() -> Sql<bool> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
@@ -283,12 +267,15 @@ Result<bool> GuardedTarget::mark_ended(Token token, const IncarnationId& incarna
 Result<std::vector<std::pair<std::string, std::string>>> GuardedTarget::exec_environment(const RunInfo& run,
                                                                                          std::string_view pgoptions) {
   if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
-  return db_->exec_environment(options_.application, run.grant(), pgoptions);
+  if (db_->sessions() == nullptr) return std::vector<std::pair<std::string, std::string>>{};
+  return db_->sessions()->exec_environment(run.grant(), pgoptions);
 }
 
 Result<SessionsLeft> GuardedTarget::sessions_of(const RunInfo& run) {
+  if (db_->sessions() == nullptr)
+    return SessionsLeft{false, {}, describe() + " has no sessions that could be looked at"};
   return reading<SessionsLeft>("look for sessions of the wrapped tool",
-                               [&] { return db_->sessions_named(session_name(run.round, run.token)); });
+                               [&] { return db_->sessions()->sessions_named(session_name(run.round, run.token)); });
 }
 
 Result<SessionsLeft> GuardedTarget::end_sessions_of(const RunInfo& run, Duration wait_max) {
@@ -298,7 +285,7 @@ Result<SessionsLeft> GuardedTarget::end_sessions_of(const RunInfo& run, Duration
     if (!left || !left->can_see || left->pids.empty()) return left;
     std::string refused;
     for (const int pid : left->pids) {
-      auto told = db_->terminate(pid);
+      auto told = db_->sessions()->terminate(pid);
       // One that ended between the look and this call is what we want; a missing right is not.
       if (!told && told.error().kind == SqlError::Kind::kRights) refused = told.error().words;
     }
@@ -316,6 +303,7 @@ std::vector<Finding> GuardedTarget::diagnose() {
   }
   std::vector<Finding> findings = {{"database", true, describe() + " answers", ""}};
   for (Finding& finding : db_->diagnose()) findings.push_back(std::move(finding));
+  for (Finding& finding : replicas_.diagnose(*db_)) findings.push_back(std::move(finding));
   auto snap = snapshot({});
   if (!snap) {
     findings.push_back({"history", false, snap.error().message, ""});
@@ -338,6 +326,8 @@ std::vector<Finding> GuardedTarget::diagnose() {
   } else if (!snap->target.empty()) {
     findings.push_back({"target's name", true, "the fence row says " + snap->target, ""});
   }
+  if (auto other = refuses_other_schema(describe(), options_, *snap))
+    findings.push_back({"schema", false, other->message, ""});
   if (const auto guard = ddl_guard(); guard && guard->mode != DdlGuard::Mode::kNone) {
     findings.push_back({"guard of DDL", guard->enabled,
                         guard->enabled ? "installed, mode " + std::string(to_string(guard->mode))

@@ -1,19 +1,20 @@
 // guarded_target.h - the protocol's rules for a target database, written once for every kind of database (driver.h).
 //
-// Reading and preparing are in guarded_target.cpp, taking the fence in claim.cpp, running steps under it in apply.cpp,
-// those outside a transaction in outside.cpp, backfills in backfill.cpp, validations in validation.cpp and
-// legacy_swap.cpp, adopting and accepting in adopt.cpp, the guard of DDL in ddl_guard.cpp. Thread rules and failures as
-// in target.h.
+// Its private sections name the files that implement them. Thread rules and failures are as in target.h.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "applier/progress.h"
+#include "applier/replicas.h"
 #include "applier/target.h"
 #include "db/driver.h"
 #include "db/pacing.h"
@@ -42,7 +43,7 @@ enum class GivesWay : std::uint8_t {
 
 class GuardedTarget final : public Target {
  public:
-  GuardedTarget(std::unique_ptr<Driver> driver, TargetOptions options);
+  GuardedTarget(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options);
 
   [[nodiscard]] std::string describe() const override { return db_->describe(); }
   Result<Identity> identity() override;
@@ -59,6 +60,7 @@ class GuardedTarget final : public Target {
                          const OnProgress& progress, std::stop_token stop) override;
   SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
                       std::stop_token stop) override;
+  Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) override;
   Result<bool> mark_ended(Token token, const IncarnationId& incarnation) override;
   BreakGlassResult break_glass_begin(const BreakGlass& request, const OnProgress& progress,
                                      std::stop_token stop) override;
@@ -117,151 +119,186 @@ class GuardedTarget final : public Target {
   void tell_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy, const OnProgress& progress,
                     std::string& told);
 
-  // ---- apply.cpp
-  struct Refused {  // by the database
-    SqlError error;
-    std::optional<std::size_t> statement;  // of the step; nullopt: ours, as `what` says
-    std::string what;
-    bool committed = false;   // part of an atomic step, against all that guards it
-    bool unfinished = false;  // it has committed a part of itself
-  };
-  // A transaction's body that found a reason not to go on gives the result; nullopt: commit. It may run several times.
-  using Ended = std::optional<ApplyResult>;
-  using Body = std::function<std::expected<Ended, Refused>(int attempt)>;
-  // What makes sure that nobody has overtaken us. Under a step lock no new session may take the place of a lost one.
-  enum class Guard : std::uint8_t { kClaim, kClaimAndStepLock, kStepLock };
-  struct CommitPoints {  // where a test may kill this process
-    const char* before;
-    const char* after;
-  };
-  // How a transaction, or a statement outside one, waits for its locks, over all its attempts.
-  struct Waiting {
-    Waiting(const TargetOptions& options, std::vector<TableLock> wanted);
-
-    std::vector<TableLock> locks;  // to look for before it asks; empty: it asks as it comes
-    bool reconnects = false;       // nothing that the session holds is needed while it looks
-    Approach approach;
-    Steady::time_point began = Steady::now();
-    Duration wait;           // for a lock that others would wait behind
-    Duration limit;          // what the server was told last
-    bool own_limit = false;  // the migration has set another one
-    int attempts = 0;        // that were refused a lock
-    Duration endured{0};     // waiting, in all; without the time that statements ran
-    Duration tell_at{0};     // of `endured`
-    std::string told;        // the transaction that was named last
-    Backoff in_queue;        // between attempts that hold others up
-    Backoff in_passing;      // and between those that hardly do
-  };
-  // ---- lock_wait.cpp
-  // Until nobody seems to be in the way of `waiting.locks`, which `statement`, or one behind it, is the first to take.
-  // Nothing is open meanwhile.
-  std::expected<void, Refused> wait_until_free(Waiting& waiting, const PlannedStep& step, std::size_t statement,
-                                               const OnProgress& progress, const std::stop_token& stop);
-  // Tells the server how long that statement may wait for a lock; `worked`: what its transaction has done until now.
-  std::expected<void, Refused> limit_wait(Waiting& waiting, const PlannedStep& step, std::size_t index,
-                                          Duration worked);
-  static std::vector<TableLock> locks_of(const PlannedStep& step, std::size_t from, std::size_t end);
-  static std::vector<TableLock> locks_outside(const PlannedStep& step, std::size_t index);
-  [[nodiscard]] Duration pause_between_lines(const Waiting& waiting) const;
-  [[nodiscard]] std::string time_left(const Waiting& waiting) const;
-  [[nodiscard]] bool out_of_patience(const Waiting& waiting) const;
-  // Waits before the next attempt. False: stopped, or it has waited for long enough.
-  bool wait_for_lock(const Refused& refused, const PlannedStep& step, Waiting& waiting, const OnProgress& progress,
-                     const std::stop_token& stop);
-  static bool may_come_again(const Refused& refused);
-  // Says so in its words.
-  void end_of_patience(Refused& refused, const PlannedStep& step, const Waiting& waiting);
-  std::optional<Blocker> holder(const Refused& refused, const PlannedStep& step);
-  // Tells how far the statement is, whom it waits for, and who waits behind it.
-  void look_beside(Driver::RunOptions& waits, const std::string& what, GivesWay gives_way, const OnProgress& progress);
-
-  // ---- apply.cpp
-  // Runs `body` in a transaction under the guard, again while a lock is not given. nullopt: committed. `left`: of the
-  // step, where the transaction fails. `looked`: how it waits for the locks of the step's own statements.
-  Ended in_transaction(const RunInfo& run, const PlannedStep& step, Guard guard, Left left, const CommitPoints& points,
-                       const OnProgress& progress, const std::stop_token& stop, const Body& body,
-                       Waiting* looked = nullptr);
-  std::expected<Ended, Refused> one_attempt(const RunInfo& run, Guard guard, const CommitPoints& points, int attempt,
-                                            const Driver::RunOptions& waits, const Body& body);
-  ApplyResult apply_atomic(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                           const OnProgress& progress, const std::stop_token& stop);
-  // ---- outside.cpp
-  ApplyResult apply_outside(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                            const OnProgress& progress, const std::stop_token& stop);
-  // REQUIRES: the step lock, where `fenced`.
-  ApplyResult run_outside(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options, bool fenced,
-                          const OnProgress& progress, const std::stop_token& stop);
-  std::expected<void, Refused> without_invalid_indexes(const PlannedStep& step, std::size_t index,
-                                                       const OnProgress& progress, const std::stop_token& stop);
-  // One statement, once; what an earlier attempt at it has left is cleared away, or finished.
-  std::expected<void, Refused> attempt_outside(const PlannedStep& step, std::size_t index, int attempt,
-                                               GivesWay gives_way, const OnProgress& progress,
-                                               const std::stop_token& stop);
-  // From that one on. `finished`: so many stand for certain.
-  std::expected<void, Refused> statements_outside(const RunInfo& run, const PlannedStep& step, std::size_t from,
-                                                  const OnProgress& progress, const std::stop_token& stop,
-                                                  std::size_t& finished);
-
-  // ---- apply.cpp
-  std::expected<void, Refused> run_statement(const PlannedStep& step, std::size_t index, int attempt,
-                                             GivesWay gives_way, const OnProgress& progress,
-                                             const std::stop_token& stop);
-
-  // ---- backfill.cpp
-  // In transactions that the fence's row guards, each with the place that it has reached: whoever has the claim goes on
-  // there.
-  ApplyResult apply_backfill(const RunInfo& run, const PlannedStep& step, std::size_t index, const Backfill& backfill,
-                             const ApplyOptions& options, const OnProgress& progress, const std::stop_token& stop);
-
-  // Records a step whose work is already committed.
-  ApplyResult record_applied(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options, Duration took,
-                             const OnProgress& progress);
-
-  // ---- validation.cpp
-  // SQL of ours that runs on behalf of the step's statement `index`, under the settings that precede that statement.
-  struct StatementContext {
+  // ---- types of the step code
+  // The arguments of apply_step().
+  struct Context {
     const RunInfo& run;
     const PlannedStep& step;
-    std::size_t index;
+    const ApplyOptions& options;
     const OnProgress& progress;
     const std::stop_token& stop;
   };
-  Sql<void> run_settings(const PlannedStep& step, std::size_t end);
-  // In one transaction. The last statement takes the strongest lock.
-  Ended run_on_behalf(const StatementContext& context, const std::vector<std::string>& statements, Left left);
-  // Nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
-  Ended validate(const StatementContext& context, const Validation& validation);
-  ApplyResult apply_validation(const StatementContext& context, const Validation& validation,
-                               const ApplyOptions& options);
+  struct Refused {  // by the database
+    SqlError error;
+    std::optional<std::size_t> statement;  // of the step; nullopt: one of Syzygy's own, which `what` names
+    std::string what;
+    bool committed = false;   // a part of an atomic step was committed despite all guards
+    bool unfinished = false;  // the statement has committed a part of its work
+  };
+  // The result that ends the step early; nullopt: continue.
+  using Ended = std::optional<ApplyResult>;
+  // What proves that no other applier has taken over. Under the step lock, a lost session cannot be replaced.
+  enum class Guard : std::uint8_t { kClaim, kClaimAndStepLock, kStepLock };
+  // How a transaction, or a statement outside one, waits for its locks, over all its attempts.
+  struct Waiting {
+    Waiting(const TargetOptions& options, LockRequest locks);
+    [[nodiscard]] std::span<const FoundLock> found_for(std::size_t wanted) const;
+    // The indexes in `request` of the statement's locks on existing tables that would block the application.
+    [[nodiscard]] std::vector<std::size_t> strong_locks_of(std::size_t statement) const;
 
-  // ---- legacy_swap.cpp
-  // Runs the step as written, after verifying any unverified column swaps in it.
-  ApplyResult apply_with_verified_swaps(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                        const OnProgress& progress, const std::stop_token& stop);
+    struct Attempt {
+      Duration limit{0};         // the server's current lock timeout
+      bool own_limit = false;    // the migration has set its own
+      bool holds_locks = false;  // strong ones
+    };
 
-  // For a statement, or a COMMIT: stopped by `stop`, and told while it waits.
-  Driver::RunOptions waits_of(const std::string& what, const OnProgress& progress, const std::stop_token& stop);
-  Sql<Ended> check_history(const Step& step);
-  // The history of a step, in two halves: before its statements, and after them. Gives the other tool's table that is
-  // written, too.
-  Sql<std::string> ready_to_write(const Step& step);
-  Sql<void> write_done(const RunInfo& run, const Step& step, const ApplyOptions& options, const std::string& kept,
-                       Duration took);
-  // Both, in a transaction that has no other statements.
-  Sql<void> write_end(const RunInfo& run, const Step& step, const ApplyOptions& options, Duration took);
-  Sql<void> keep_foreign(const RunInfo& run, const Step& step, const std::string& kept_in, Duration took);
+    LockRequest request;               // empty: the statements lock without looking first
+    std::vector<FoundLock> found;      // by the last survey
+    std::vector<std::size_t> refused;  // indexes in `request`, the most recently refused first
+    Attempt attempt;
+    bool reconnects = false;  // the session holds nothing that is needed during the survey
+    bool costly = false;      // an attempt has worked for longer than the lock timeout before it was refused
+    Approach approach;
+    Steady::time_point began = Steady::now();
+    Duration wait;        // for locks that others would wait behind
+    Duration limit;       // for the lock that was refused last
+    int attempts = 0;     // that were refused a lock
+    Duration endured{0};  // the total wait, without the time in which statements ran
+    Duration tell_at{0};  // when `endured` is next reported
+    std::string told;     // the blocking transaction that was reported last
+    Backoff in_queue;     // between attempts that block others
+    Backoff in_passing;   // between attempts that hardly do
+  };
+  struct Transaction {
+    struct {
+      const char* before;
+      const char* after;
+    } points;                    // around its commit, where a test may kill this process
+    Left left = Left::kNothing;  // of the step, if it fails
+    Guard guard = Guard::kClaim;
+    Waiting* waiting = nullptr;                           // for the locks of the step's own statements
+    std::optional<std::size_t> statement = std::nullopt;  // of the step, that its own queries work for
+    std::string what = "COMMIT";                          // shown while it runs
+    GivesWay gives_way = GivesWay::kNever;
+    bool announces = false;  // its statements are the step's, and are reported as they start
+    bool flushes = true;
+    std::vector<Submitted> prelude = {};
+  };
+  // The contents of a transaction. It is called once per attempt.
+  using Body = std::function<Sql<void>(const RunOptions& waits)>;
+
+  // ---- apply.cpp
+  ApplyResult apply_by_kind(const Context& context);
+  [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
+  // Resets the session and writes the step's history. Deferred.
+  Sql<void> write_done(const Context& context, Duration took);
+  // The same in a transaction of its own, for a step whose work is committed.
+  ApplyResult record_applied(const Context& context, Guard guard, Left left, Duration took);
+  Sql<void> make_project_schemas() {
+    return db_->visibility() == nullptr ? Sql<void>{} : db_->visibility()->make_project_schemas();
+  }
+
+  // ---- transaction.cpp
+  // Runs `body` under the guard, and again while a lock is refused. nullopt: committed.
+  Ended in_transaction(const Context& context, const Transaction& transaction, const Body& body);
+  Sql<void> one_attempt(const Context& context, const Transaction& transaction, const RunOptions& waits,
+                        const Body& body);
+  // The step is not in the history, and its predecessor is. Deferred.
+  Sql<void> require_pending(const Context& context);
+  // Makes the later transactions of this step fail if the server has been restarted or replaced meanwhile.
+  Sql<void> pin_server();
+  Sql<ApplyResult> explain_unmet(const Context& context, Guard guard);
+
+  // ---- lock_wait.cpp
+  // Begins an attempt: waits, with no transaction open, until no session seems to hold a conflicting lock.
+  std::expected<void, Refused> wait_until_free(const Context& context, Waiting& waiting);
+  // Takes the locks of that statement ahead of it, or limits its wait for them. Deferred.
+  Sql<void> take_locks(Waiting& waiting, const PlannedStep& step, std::size_t index);
+  // True after the pause before another attempt. Otherwise `refused` says why there is none. `took`: the last attempt.
+  bool retries(const Context& context, Refused& refused, Waiting& waiting, Duration took);
+  // That pause. False: stopped, or the total wait is over.
+  bool wait_for_lock(const Refused& refused, const PlannedStep& step, Waiting& waiting, const OnProgress& progress,
+                     const std::stop_token& stop);
+  void end_of_patience(Refused& refused, const PlannedStep& step, const Waiting& waiting);
+  std::optional<Blocker> holder(const Refused& refused, const PlannedStep& step);
+  [[nodiscard]] Duration pause_between_lines(const Waiting& waiting) const;
+  [[nodiscard]] std::string time_left(const Waiting& waiting) const;
+  [[nodiscard]] bool out_of_patience(const Waiting& waiting) const;
+
+  // ---- progress.cpp
+  // Reports on `what` while it runs. With an `attempt`, also reports each statement of the step as it starts.
+  RunOptions run_options(const Context& context, std::string what, GivesWay gives_way, int attempt = 0);
+  void warn_once(const OnProgress& progress, const std::string& warning);
+
+  // ---- failure.cpp
+  // `statement` and `what` apply unless the error has an origin.
+  static Refused refusal(SqlError error, std::optional<std::size_t> statement, std::string what);
   ApplyResult result_of(const Refused& refused, const PlannedStep& step, Left left);
+
+  // ---- steps/transactional.cpp
+  ApplyResult apply_atomic(const Context& context);
+  // Both are deferred.
+  Sql<void> submit_statements(const Context& context, std::size_t from, std::size_t end, Waiting& waiting,
+                              const RunOptions& waits);
+  Sql<void> warn_of_hidden_rows(const Context& context, std::size_t index, const RunOptions& waits);
+
+  // ---- steps/non_transactional.cpp
+  ApplyResult apply_outside(const Context& context);
+  // REQUIRES: the step lock, if `fenced`.
+  ApplyResult run_outside(const Context& context, bool fenced);
+  // `finished`: so many statements are known to be committed.
+  std::expected<void, Refused> statements_outside(const Context& context, std::size_t from, std::size_t& finished);
+  // One statement, or one transaction of the file, with retries.
+  std::expected<void, Refused> run_unit(const Context& context, std::size_t index, std::size_t end);
+  // One attempt at it. The first removes or completes what an earlier run has left of the statement.
+  std::expected<void, Refused> run_alone(const Context& context, std::size_t index, const RunOptions& waits);
+  std::expected<void, Refused> run_together(const Context& context, std::size_t from, std::size_t end, Waiting& waiting,
+                                            const RunOptions& waits);
+  Sql<void> without_invalid_indexes(const Context& context, Recovery& recovery, const Meaning& meaning);
+  ApplyResult record_failed(const Context& context, Guard guard, const Refused& refused, std::size_t finished);
+
+  // ---- steps/backfill.cpp
+  ApplyResult apply_backfill(const Context& context, std::size_t index, const Backfill& backfill);
+
+  // ---- steps/validation.cpp
+  Sql<void> submit_settings(const PlannedStep& step, std::size_t end, const RunOptions& waits);
+  // Runs generated SQL for statement `index` in one transaction, under the settings that precede that statement. The
+  // last of `statements` takes the strongest lock.
+  Ended run_on_behalf(const Context& context, std::size_t index, const std::vector<std::string>& statements, Left left);
+  // nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
+  Ended validate(const Context& context, std::size_t index, const Validation& validation);
+  ApplyResult apply_validation(const Context& context, std::size_t index, const Validation& validation);
+
+  // ---- steps/legacy_swap.cpp
+  // Runs the step as written, after verifying any unverified column swaps in it.
+  ApplyResult apply_with_verified_swaps(const Context& context);
+
+  // What the transactions of the running step share.
+  struct StepState {
+    std::optional<Query> same_server;  // required by each of them
+    std::optional<Query> reached;      // likewise
+    std::set<std::string> warnings;
+    // Of the last attempt:
+    bool requires_pending = false;
+    std::optional<Query> proof;  // that its commit has survived
+    Duration commit_took{0};     // including the deferred statements
+  };
+  // What a step needs to write another tool's history table. Each step checks on the server that it is current.
+  struct Kept {
+    std::string table;            // as the fence row names it; empty: none
+    std::vector<StepId> applied;  // if there is one
+  };
 
   TargetOptions options_;
   std::unique_ptr<Driver> db_;
+  Replicas replicas_;
   Ledger ledger_;
-  Identity here_;             // without what the fence row says
+  Identity here_;  // without what the fence row says
+  StepState step_;
+  std::optional<Kept> kept_;  // as of the last snapshot and the steps since
+  bool unwatched_told_ = false;
   bool break_glass_ = false;  // a break-glass run is on, and this session holds the step lock
 };
-
-void tell(const OnProgress& progress, const Progress& said);
-std::string one_shown_line(std::string_view statement);  // cut for messages
-std::string in_words(Duration time);                     // "450 ms", "4 min 50 s"
 
 template <class T>
 Result<T> GuardedTarget::reading(std::string_view doing, const std::function<Sql<T>()>& call) {

@@ -1,10 +1,11 @@
 // lock_wait.cpp - waiting for locks: beside the queue where it can be seen who is in the way, else in it, for a moment.
 #include <algorithm>
-#include <memory>
+#include <iterator>
 #include <optional>
 #include <utility>
 
 #include "applier/guarded_target.h"
+#include "applier/statements.h"
 
 namespace syzygy::migration {
 namespace {
@@ -13,83 +14,17 @@ constexpr Duration kAskAgainMin{10};  // after a lock that was asked for in pass
 constexpr Duration kAskAgainMax{250};
 
 constexpr Duration kBriefMax{1'000};  // of waiting that nobody needs to hear of
-constexpr Duration kTellEveryMost{60'000};
-
-constexpr Duration kWorkingEvery{2'000};  // between two reports of how far a statement is
-constexpr Duration kBehindMax{1'000};     // before it is said aloud that somebody waits behind it
-
-// What is known of a statement that runs, beside its time.
-class Seen {
- public:
-  void take(const Beside& seen) {
-    if (seen.done && seen_.done && *seen.done < *seen_.done) from_.reset();  // the next table, or the next index
-    seen_ = seen;
-    if (seen.done && !from_) from_ = {Steady::now(), *seen.done};
-  }
-  [[nodiscard]] std::string words() const {
-    std::string words;
-    const auto add = [&](const std::string& more) { words += (words.empty() ? "" : "; ") + more; };
-    if (seen_.done) {
-      add(std::to_string(static_cast<int>(*seen_.done * 100)) + " % done" + left() + " (" + seen_.phase + ")");
-    } else if (!seen_.phase.empty()) {
-      add(seen_.phase);
-    }
-    if (seen_.ahead) add("it waits for " + seen_.ahead->session);
-    if (seen_.first_behind) {
-      add((seen_.behind == 1 ? "1 session waits" : std::to_string(seen_.behind) + " sessions wait") +
-          " behind it, for " + in_words(seen_.behind_for) + ": " + seen_.first_behind->session +
-          (seen_.behind == 1 ? "" : " and others"));
-    }
-    return words;
-  }
-  [[nodiscard]] const Beside& last() const { return seen_; }
-
- private:
-  // By the pace since it was seen first: what it waited for before that tells nothing.
-  [[nodiscard]] std::string left() const {
-    constexpr double kEnough = 0.01;
-    if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
-    const double pace = static_cast<double>(since(from_->first).count()) / (*seen_.done - from_->second);
-    return ", about " + in_words(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
-  }
-
-  Beside seen_;
-  std::optional<std::pair<Steady::time_point, double>> from_;
-};
 
 }  // namespace
 
-std::string in_words(Duration time) {
-  const auto seconds = (time.count() + 500) / 1'000;
-  if (time.count() < 1'000) return std::to_string(time.count()) + " ms";
-  if (seconds < 60) return std::to_string(seconds) + " s";
-  if (seconds >= 5'400) return std::to_string((seconds + 1'800) / 3'600) + " h";
-  return std::to_string(seconds / 60) + " min" + (seconds % 60 == 0 ? "" : " " + std::to_string(seconds % 60) + " s");
-}
-
-GuardedTarget::Waiting::Waiting(const TargetOptions& options, std::vector<TableLock> wanted)
-    : locks(std::move(wanted)),
+GuardedTarget::Waiting::Waiting(const TargetOptions& options, LockRequest locks)
+    : request(std::move(locks)),
       approach(std::max(options.lock_timeout, Duration{1})),
       wait(options.lock_timeout),
       limit(options.lock_timeout),
       in_queue(options.retry_delay_min, options.retry_delay_max),
       in_passing(kAskAgainMin, kAskAgainMax) {
-  if (options.lock_timeout.count() == 0) locks.clear();  // whoever waits for ever wants to stand in the queue
-}
-
-std::vector<TableLock> GuardedTarget::locks_of(const PlannedStep& step, std::size_t from, std::size_t end) {
-  std::vector<TableLock> all;
-  for (std::size_t i = from; i < std::min(end, step.meanings.size()); ++i) {
-    const auto elsewhere = [](const Action& action) {
-      return action.kind == ActionKind::kSession && action.note == "search_path";
-    };
-    // From here on a name may be another table's than the one that would be looked at.
-    if (std::ranges::any_of(step.meanings[i].actions, elsewhere)) return {};
-    for (TableLock& lock : table_locks(step.meanings[i])) {
-      if (std::ranges::find(all, lock) == all.end()) all.push_back(std::move(lock));
-    }
-  }
-  return all;
+  if (options.lock_timeout.count() == 0) request = {};  // whoever waits for ever wants to stand in the queue
 }
 
 Duration GuardedTarget::pause_between_lines(const Waiting& waiting) const {
@@ -106,45 +41,48 @@ bool GuardedTarget::out_of_patience(const Waiting& waiting) const {
   return options_.lock_patience.count() > 0 && waiting.endured >= options_.lock_patience;
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(Waiting& waiting, const PlannedStep& step,
-                                                                           std::size_t statement,
-                                                                           const OnProgress& progress,
-                                                                           const std::stop_token& stop) {
-  if (waiting.locks.empty()) return {};
-  while (statement + 1 < step.meanings.size() && table_locks(step.meanings[statement]).empty()) ++statement;
-  const auto refused = [&](SqlError error) { return std::unexpected(Refused{std::move(error), statement, ""}); };
-  // What cannot be seen is asked for as it comes.
-  const auto unseen = [&](const SqlError& error) -> std::expected<void, Refused> {
-    if (error.kind == SqlError::Kind::kLost) return refused(error);
-    waiting.locks.clear();
-    waiting.wait = options_.lock_timeout;
-    return {};
+std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(const Context& context, Waiting& waiting) {
+  const OnProgress& progress = context.progress;
+  const std::stop_token& stop = context.stop;
+  TableLocking* locking = db_->table_locking();
+  waiting.attempt = {.limit = options_.lock_timeout};
+  if (locking == nullptr || waiting.request.wanted.empty()) return {};
+  const auto refused = [&](SqlError error) {
+    return std::unexpected(Refused{std::move(error), waiting.request.wanted.front().statement, ""});
   };
-  // A session that dies while it looks takes nothing with it.
-  const auto look = [&](const auto& call) {
-    auto seen = call();
-    if (!seen && seen.error().kind == SqlError::Kind::kLost && waiting.reconnects && db_->connect()) seen = call();
-    return seen;
-  };
-  const auto found = look([&] { return db_->find_locks(waiting.locks); });  // anew each time: partitions come and go
-  if (!found) return unseen(found.error());
   const Duration endured = waiting.endured;
   const auto began = Steady::now();
   int ended_autovacuum = 0;
   for (;;) {
     if (stop.stop_requested()) return refused({SqlError::Kind::kCancelled, "stopped", "", 0});
-    const auto holders = look([&] { return db_->holders(*found); });
-    if (!holders) return unseen(holders.error());
+    auto survey = locking->survey(waiting.request);
+    // A session that is lost here held nothing.
+    if (!survey && survey.error().kind == SqlError::Kind::kLost && waiting.reconnects && db_->connect()) {
+      survey = locking->survey(waiting.request);
+    }
+    if (!survey) {
+      if (survey.error().kind == SqlError::Kind::kLost) return refused(survey.error());
+      warn_once(progress,
+                "cannot check who holds locks, so queries may wait for up to --lock-timeout behind this migration: " +
+                    survey.error().words);
+      waiting.request = {};
+      waiting.found.clear();
+      waiting.wait = options_.lock_timeout;
+      return {};
+    }
+    waiting.found = std::move(survey->found);
+    std::vector<LockHolder>& holders = survey->holders;
+    for (LockHolder& holder : replicas_.holders(waiting.found, progress)) holders.push_back(std::move(holder));
     std::vector<std::string> transactions;
-    transactions.reserve(holders->size());
-    for (const LockHolder& holder : *holders) transactions.push_back(holder.transaction);
+    transactions.reserve(holders.size());
+    for (const LockHolder& holder : holders) transactions.push_back(holder.transaction);
     const auto wait = waiting.approach.look(since(waiting.began), transactions);
     waiting.endured = endured + since(began);
     if (wait) {
-      waiting.wait = *wait;
+      waiting.wait = waiting.costly ? options_.lock_timeout : *wait;
       return {};
     }
-    const LockHolder& first = holders->front();
+    const LockHolder& first = holders.front();
     if (out_of_patience(waiting)) {
       return refused({SqlError::Kind::kLockTimeout,
                       "no lock on " + first.table + " within " + in_words(waiting.endured) +
@@ -154,53 +92,102 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(Waiti
     if (waiting.approach.in_vain()) {
       if (first.gives_way && ended_autovacuum != first.blocker.pid) {
         ended_autovacuum = first.blocker.pid;
-        db_->end_autovacuum(ended_autovacuum);
+        locking->end_autovacuum(ended_autovacuum);
       }
       if (waiting.told != first.transaction || waiting.endured >= waiting.tell_at) {
         waiting.told = first.transaction;
         waiting.tell_at = waiting.endured + pause_between_lines(waiting);
-        const std::size_t others = holders->size() - 1;
+        const std::size_t others = holders.size() - 1;
         tell(progress,
              {.kind = Progress::Kind::kBlocked,
               .text = "waiting until " + first.table +
                       " can be locked, and nobody waits behind this: " + first.blocker.session + " holds a lock" +
                       (others == 0 ? "" : ", and " + std::to_string(others) + " more do") + time_left(waiting),
-              .blocker = first.blocker});
+              .blocker = first.blocker,
+              .waited = waiting.endured});
       }
     }
     if (!pause(waiting.approach.pause(), stop)) return refused({SqlError::Kind::kCancelled, "stopped", "", 0});
   }
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::limit_wait(Waiting& waiting, const PlannedStep& step,
-                                                                      std::size_t index, Duration worked) {
-  if (waiting.locks.empty() || waiting.own_limit || index >= step.meanings.size()) return {};
-  const Meaning& meaning = step.meanings[index];
-  waiting.own_limit = std::ranges::any_of(meaning.actions, [](const Action& action) {
-    return action.kind == ActionKind::kSession && action.note == "lock_timeout";
-  });
-  // To begin anew costs more than to wait, once there is work in the transaction.
-  const bool in_passing = holds_others_up(table_locks(meaning)) && worked < options_.lock_timeout;
-  const Duration limit = in_passing ? waiting.wait : options_.lock_timeout;
-  if (limit == waiting.limit) return {};
-  if (auto set = db_->limit_lock_wait(limit); !set) {
-    return std::unexpected(Refused{std::move(set.error()), std::nullopt, "the lock timeout"});
+std::span<const FoundLock> GuardedTarget::Waiting::found_for(std::size_t wanted) const {
+  return std::ranges::equal_range(found, wanted, {}, &FoundLock::wanted);
+}
+
+std::vector<std::size_t> GuardedTarget::Waiting::strong_locks_of(std::size_t statement) const {
+  std::vector<std::size_t> strong;
+  for (const auto& one : std::ranges::equal_range(request.wanted, statement, {}, &LockRequest::Wanted::statement)) {
+    const auto wanted = static_cast<std::size_t>(&one - request.wanted.data());
+    if (holds_others_up(one.lock.mode) && !found_for(wanted).empty()) strong.push_back(wanted);
   }
-  waiting.limit = limit;
-  return {};
+  return strong;
+}
+
+// Each lock is taken just before the statement that needs it. One that was refused in an earlier attempt is taken first
+// instead, because the application evidently uses the tables in another order.
+Sql<void> GuardedTarget::take_locks(Waiting& waiting, const PlannedStep& step, std::size_t index) {
+  if (waiting.found.empty()) return {};
+  TableLocking& locking = *db_->table_locking();
+  Waiting::Attempt& attempt = waiting.attempt;
+  attempt.own_limit = attempt.own_limit || sets_lock_timeout(step, index);
+  const std::vector<std::size_t> strong = waiting.strong_locks_of(index);
+
+  std::vector<std::size_t> order = strong.empty() || attempt.holds_locks ? std::vector<std::size_t>{} : waiting.refused;
+  std::ranges::copy_if(strong, std::back_inserter(order), [&](std::size_t wanted) {
+    return std::ranges::find(waiting.refused, wanted) == waiting.refused.end();
+  });
+  for (const std::size_t wanted : order) {
+    std::vector<FoundLock> tables;
+    std::ranges::copy_if(waiting.found_for(wanted), std::back_inserter(tables), &FoundLock::certain);
+    const LockBudget budget{attempt.own_limit ? Duration{0} : waiting.wait, options_.lock_timeout, attempt.holds_locks};
+    const Origin origin{Origin::Part::kMigration, waiting.request.wanted[wanted].statement, wanted};
+    if (auto done = locking.acquire(tables, budget, origin); !done) return done;
+    attempt.holds_locks = attempt.holds_locks || !tables.empty();
+  }
+  attempt.holds_locks = attempt.holds_locks || !strong.empty();
+  if (attempt.own_limit) return {};
+
+  // The server times each wait separately, so the locks that are left to the statement share the budget.
+  std::ptrdiff_t left = 0;
+  for (const std::size_t wanted : strong)
+    left += std::ranges::count(waiting.found_for(wanted), false, &FoundLock::certain);
+  const Duration limit =
+      strong.empty() ? options_.lock_timeout
+                     : std::max(Duration{1}, Duration{waiting.wait.count() / std::max<std::ptrdiff_t>(left, 1)});
+  return std::exchange(attempt.limit, limit) == limit ? Sql<void>{} : locking.limit_lock_wait(limit);
 }
 
 // Best effort: by now the holder may be another one, or none.
 std::optional<Blocker> GuardedTarget::holder(const Refused& refused, const PlannedStep& step) {
   if (refused.statement && *refused.statement >= step.meanings.size()) return std::nullopt;
-  auto held = refused.statement                                ? db_->holder_of(step.meanings[*refused.statement])
+  if (refused.statement && db_->table_locking() == nullptr) return std::nullopt;
+  auto held = refused.statement ? db_->table_locking()->holder_of(step.meanings[*refused.statement])
               : refused.error.kind == SqlError::Kind::kRefused ? db_->step_lock_holder()
                                                                : db_->writer();
   return held ? *held : std::nullopt;
 }
 
-bool GuardedTarget::may_come_again(const Refused& refused) {
-  return refused.error.kind == SqlError::Kind::kLockTimeout || refused.error.kind == SqlError::Kind::kGaveWay;
+bool GuardedTarget::retries(const Context& context, Refused& refused, Waiting& waiting, Duration took) {
+  if (refused.error.kind != SqlError::Kind::kLockTimeout && refused.error.kind != SqlError::Kind::kGaveWay)
+    return false;
+  if (refused.error.origin && !waiting.found.empty()) {
+    const Origin& origin = *refused.error.origin;
+    if (origin.lock) {
+      std::erase(waiting.refused, *origin.lock);
+      waiting.refused.insert(waiting.refused.begin(), *origin.lock);
+    }
+    const bool strong = refused.statement && !waiting.strong_locks_of(*refused.statement).empty();
+    waiting.costly = waiting.costly || took >= options_.lock_timeout + waiting.wait + db_->latency() * 2;
+    waiting.limit = strong && !waiting.costly ? waiting.wait : options_.lock_timeout;
+  }
+  if (wait_for_lock(refused, context.step, waiting, context.progress, context.stop)) return true;
+  if (context.stop.stop_requested()) {
+    refused.error.kind = SqlError::Kind::kCancelled;
+  } else {
+    end_of_patience(refused, context.step, waiting);
+  }
+  return false;
 }
 
 void GuardedTarget::end_of_patience(Refused& refused, const PlannedStep& step, const Waiting& waiting) {
@@ -219,47 +206,11 @@ void GuardedTarget::end_of_patience(Refused& refused, const PlannedStep& step, c
   refused.error.words += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
 }
 
-void GuardedTarget::look_beside(Driver::RunOptions& waits, const std::string& what, GivesWay gives_way,
-                                const OnProgress& progress) {
-  struct State {
-    Seen seen;
-    Steady::time_point told = Steady::now();
-    bool said = false;  // that somebody waits
-  };
-  const auto state = std::make_shared<State>();
-  if (gives_way == GivesWay::kWhileItWaits) waits.look_within = options_.lock_timeout;
-  if (gives_way == GivesWay::kToThoseBehind) waits.look_within = options_.yield_after;
-  waits.on_seen = [this, state, what, gives_way, &progress](const Beside& seen) {
-    const bool repeatable = gives_way == GivesWay::kToThoseBehind;
-    state->seen.take(seen);
-    const std::string words = state->seen.words();
-    const bool yields = repeatable && options_.yield_after.count() > 0;
-    if (seen.behind_for >= kBehindMax && !std::exchange(state->said, true)) {
-      tell(progress, {.kind = Progress::Kind::kWaiting,
-                      .text = words + ": " + what +
-                              (repeatable && !yields ? " (with --yield-after it would give way, and come again)" : ""),
-                      .blocker = seen.first_behind});
-    } else if (!words.empty() && since(state->told) >= kWorkingEvery) {
-      state->told = Steady::now();
-      tell(progress, {.kind = Progress::Kind::kWorking, .text = words + ": " + what, .blocker = seen.ahead});
-    }
-    if (gives_way == GivesWay::kWhileItWaits) return seen.ahead && seen.behind_for >= options_.lock_timeout;
-    return yields && seen.behind_for >= options_.yield_after;
-  };
-  waits.on_waiting = [state, what, &progress, plain = waits.on_waiting](Duration waited, bool answers) {
-    const std::string words = state->seen.words();
-    if (!answers || words.empty()) return plain(waited, answers);
-    tell(progress, {.kind = Progress::Kind::kWaiting,
-                    .text = "still running, for " + in_words(waited) + ": " + what + "; " + words,
-                    .blocker = state->seen.last().ahead});
-  };
-}
-
 bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& step, Waiting& waiting,
                                   const OnProgress& progress, const std::stop_token& stop) {
   const bool gave_way = refused.error.kind == SqlError::Kind::kGaveWay;
   const bool briefly = waiting.limit.count() > 0 && waiting.limit < options_.lock_timeout;
-  const bool in_passing = !gave_way && (briefly || !db_->locks_queue());
+  const bool in_passing = !gave_way && (briefly || db_->table_locking() == nullptr);
   ++waiting.attempts;
   if (refused.error.kind == SqlError::Kind::kLockTimeout) waiting.endured += waiting.limit;
   if (gave_way) waiting.endured += options_.yield_after;
@@ -274,13 +225,16 @@ bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& ste
         refused.statement ? one_shown_line(step.statements[*refused.statement].text) : refused.what;
     std::string why = "a lock was not given within " + std::to_string(waiting.limit.count()) + " ms";
     if (refused.error.state == "40P01") why = "a deadlock with another session was broken here";
+    if (refused.error.state == "40001") why = "the transaction conflicted with a concurrent one";
     if (gave_way) why = "gave way to those who waited behind it";
     tell(progress, {.kind = gave_way ? Progress::Kind::kGaveWay : Progress::Kind::kLockTimeout,
                     .text = why + (by ? ", " + by->session + " holds one" : "") + ": " + what + "; attempt " +
                             std::to_string(waiting.attempts + 1) + " in " + std::to_string(delay.count()) + " ms" +
                             time_left(waiting),
                     .attempt = waiting.attempts,
-                    .blocker = by});
+                    .blocker = by,
+                    .retry_in = delay,
+                    .waited = waiting.endured});
   }
   waiting.endured += delay;
   return pause(delay, stop);

@@ -38,6 +38,11 @@ Result<std::unique_ptr<Driver>> make_driver(const std::string& url, const Target
       "or sqlite:///path/to/file.db.");
 }
 
+std::string rebind_command(const TargetOptions& options) {
+  if (!options.rebind_command.empty()) return options.rebind_command;
+  return "syzygy target rebind " + for_shell(legible(options.target)) + " --database URL --reason \"...\"";
+}
+
 // Tries for as long as the options say, where trying again can help.
 Result<void> reach(Driver& driver, const TargetOptions& options) {
   const Deadline deadline(options.reach_within);
@@ -57,13 +62,18 @@ Result<std::unique_ptr<Target>> open_target(const std::string& url, const Target
   auto driver = make_driver(url, options);
   if (!driver) return std::unexpected(driver.error());
   if (auto connected = reach(**driver, options); !connected) return std::unexpected(connected.error());
-  return std::make_unique<GuardedTarget>(std::move(*driver), options);
+  auto replicas = Replicas::open(options);
+  if (!replicas) return std::unexpected(replicas.error());
+  if (auto checked = replicas->check(**driver); !checked) return std::unexpected(checked.error());
+  return std::make_unique<GuardedTarget>(std::move(*driver), std::move(*replicas), options);
 }
 
 std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions& options) {
   auto driver = make_driver(url, options);
   if (!driver) return {{"database", false, driver.error().message, "syzygy doctor --database postgresql://…"}};
-  return GuardedTarget(std::move(*driver), options).diagnose();
+  auto replicas = Replicas::open(options);
+  if (!replicas) return {{"replica", false, replicas.error().message, ""}};
+  return GuardedTarget(std::move(*driver), std::move(*replicas), options).diagnose();
 }
 
 std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory) {
@@ -120,6 +130,28 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
                     " (or, if that table is another application's: syzygy history adopt --at zero).");
 }
 
+std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
+                                          const Snapshot& snapshot) {
+  if (!snapshot.other_schema) return std::nullopt;
+  const std::string recorded = legible(snapshot.other_schema->recorded);
+  const std::string current = legible(snapshot.other_schema->current);
+  std::string message = "The history of application " + options.application + " in " + place + " describes schema " +
+                        recorded + ", but " +
+                        (current.empty() ? "no schema in this connection's search_path exists"
+                                         : "this connection would migrate schema " + current) +
+                        ". Nothing was applied. To migrate " + recorded + ", put it first in search_path.";
+  if (!current.empty()) {
+    message += " If " + current +
+               " is another tenant, give it its own --app and --target. If the tables have moved to " + current +
+               ", run: " + rebind_command(options);
+  }
+  return Error{ErrorCode::kFailedPrecondition,
+               "SCHEMA_DIFFERS",
+               std::move(message),
+               {{"recorded", recorded}, {"current", current}},
+               std::nullopt};
+}
+
 std::string left_unfinished(const BegunStep& mark) {
   const std::string& id = mark.id.value;
   return "step " + id + " runs outside a transaction; round " + mark.round.value + " began it under token " +
@@ -148,16 +180,13 @@ std::optional<Error> refuses_other_name(const std::string& place, const TargetOp
   if (bears.empty() || options.target.empty() || bears == options.target) return std::nullopt;
   const std::string theirs = legible(bears);
   const std::string ours = legible(options.target);
-  const std::string rebind = !options.rebind_command.empty()
-                                 ? options.rebind_command
-                                 : "syzygy target rebind " + for_shell(ours) + " --database URL --reason \"...\"";
   return Error{ErrorCode::kFailedPrecondition,
                "TARGET_NAME_DIFFERS",
                "The application " + options.application + " in " + place + " is the target " + theirs +
                    " (its fence row says so), and not " + ours + ". Nothing was applied. One application in one " +
                    "database is one target: give --target " + for_shell(theirs) +
                    "; or, if this is another application in the same database, --app NAME; or, if the target was " +
-                   "renamed or this database is a copy: " + rebind,
+                   "renamed or this database is a copy: " + rebind_command(options),
                {{"bears", bears}, {"given", options.target}},
                std::nullopt};
 }

@@ -227,6 +227,10 @@ class Target {
   virtual SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
                               std::stop_token stop) = 0;
 
+  // Waits until each of options.replicas has replayed what the primary has now, for at most options.lock_patience.
+  // Error: REPLICA_BEHIND.
+  virtual Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) = 0;
+
   // The unfenced run under this claim has ended, and is seen to have. False: the claim is not ours any more.
   virtual Result<bool> mark_ended(Token token, const IncarnationId& incarnation) = 0;
 
@@ -288,6 +292,10 @@ std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions
 // The error that `migrate` gives, with the command that adopts: another tool's history stands and ours is empty, or its
 // table is kept and (seen only where the directory is given) the tool has run since. nullopt: nothing to adopt.
 std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory = {});
+
+// SCHEMA_DIFFERS, if the history describes another schema than the one that this connection would migrate.
+std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
+                                          const Snapshot& snapshot);
 
 // What stands in the way of a step: who began it, that nobody knows how far it came, and what to do.
 std::string left_unfinished(const BegunStep& mark);

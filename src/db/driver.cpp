@@ -59,6 +59,7 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
       break;
     case SqlError::Kind::kCancelled:
     case SqlError::Kind::kGaveWay:
+    case SqlError::Kind::kUnmet:
     case SqlError::Kind::kRefused:
       break;
   }

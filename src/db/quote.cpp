@@ -11,6 +11,10 @@ std::string quoted_identifier(std::string_view name) {
   return quoted + "\"";
 }
 
+std::string quoted_name(const ObjectName& name) {
+  return (name.schema.empty() ? "" : quoted_identifier(name.schema) + ".") + quoted_identifier(name.name);
+}
+
 std::string quoted_literal(std::string_view text) {
   // The meaning of a backslash in a plain literal depends on standard_conforming_strings.
   std::string quoted = text.contains('\\') ? " E'" : "'";

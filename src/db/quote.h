@@ -4,9 +4,12 @@
 #include <string>
 #include <string_view>
 
+#include "migration/sql/meaning.h"
+
 namespace syzygy::migration {
 
 std::string quoted_identifier(std::string_view name);
+std::string quoted_name(const ObjectName& name);  // with its schema, if it has one
 std::string quoted_literal(std::string_view text);
 
 }  // namespace syzygy::migration

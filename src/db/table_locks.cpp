@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/name.h"
 #include "db/quote.h"
 #include "migration/rules/linter.h"
 
@@ -19,31 +18,65 @@ constexpr Duration kBusyMax{2'000};    // of looking at a table that is never fr
 constexpr Duration kQuickPause{10};    // do they go by themselves?
 constexpr Duration kSteadyPause{100};  // somebody stays
 
-std::string spelled(const ObjectName& name) {
-  return (name.schema.empty() ? "" : quoted_identifier(name.schema) + ".") + quoted_identifier(name.name);
+TableLock::Certain certain_locks(const Action& action) {
+  const ObjectKind object = action.object.kind;
+  switch (action.kind) {
+    case ActionKind::kAddColumn:
+    case ActionKind::kDropColumn:
+    case ActionKind::kAlterColumnType:
+    case ActionKind::kSetNotNull:
+    case ActionKind::kDropNotNull:
+    case ActionKind::kSetDefault:
+    case ActionKind::kDropDefault:
+    case ActionKind::kDropConstraint:
+      return {true, true, true};
+    case ActionKind::kAddConstraint:  // a unique index takes a weaker lock on partitions
+      return {true, action.constraint == ConstraintKind::kCheck || action.constraint == ConstraintKind::kForeignKey,
+              false};
+    case ActionKind::kTruncate:
+      return {true, true, false};
+    case ActionKind::kRename:
+    case ActionKind::kSetSchema:
+    case ActionKind::kAlterOther:
+    case ActionKind::kDetachPartition:
+      return {true, false, false};
+    case ActionKind::kCreate:
+    case ActionKind::kReplace:
+      return {true, object == ObjectKind::kIndex, false};
+    case ActionKind::kDrop:
+      if (object == ObjectKind::kTable || object == ObjectKind::kIndex) return {true, true, true};
+      return {!action.if_exists, false, false};
+    default:
+      return {};
+  }
 }
 
 class TableLocks {
  public:
   std::vector<TableLock> found;
 
-  void look(const Action& action) {
+  // `runs`: the action is not inside a routine or behind a condition.
+  void look(const Action& action, bool runs) {
     if (action.temporary) return;
-    look_at_table(action);
-    look_at_other(action);
-    for (const Action& part : action.parts) look(part);
+    const bool creates = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kTable;
+    const bool others_run = runs && !action.if_exists;
+    look_at_table(action, runs);
+    look_at_other(action, others_run);
+    for (const Action& part : action.parts)
+      look(part, others_run && (creates || action.kind == ActionKind::kAddColumn));
   }
 
  private:
   void add(const ObjectName& table, LockMode mode, TableLock more = {}) {
     if (table.name.empty() || mode < LockMode::kShareUpdateExclusive) return;
-    more.table = spelled(table);
+    more.table = quoted_name(table);
     more.mode = mode;
     if (std::ranges::find(found, more) == found.end()) found.push_back(std::move(more));
   }
 
-  void look_at_table(const Action& action) {
+  void look_at_table(const Action& action, bool runs) {
     TableLock lock;
+    if (runs) lock.certain = certain_locks(action);
     switch (action.kind) {
       case ActionKind::kDrop:
       case ActionKind::kTruncate:
@@ -69,18 +102,18 @@ class TableLocks {
     add(action.on.name.empty() ? action.object : action.on, lock_of(action, kOldestServer), std::move(lock));
   }
 
-  void look_at_other(const Action& action) {
+  void look_at_other(const Action& action, bool runs) {
+    TableLock lock;
+    lock.certain.table = runs;
     const bool refers = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAddConstraint;
-    if (refers) return add(action.other, LockMode::kShareRowExclusive);
-    if (action.kind == ActionKind::kAttachPartition) return add(action.other, LockMode::kAccessExclusive);
-    if (action.kind == ActionKind::kDetachPartition && !action.concurrently) {
-      return add(action.other, LockMode::kAccessExclusive);
-    }
+    if (refers) return add(action.other, LockMode::kShareRowExclusive, lock);
+    const bool detaches = action.kind == ActionKind::kDetachPartition && !action.concurrently;
+    if (action.kind == ActionKind::kAttachPartition || detaches)
+      return add(action.other, LockMode::kAccessExclusive, lock);
     if (action.kind == ActionKind::kCreate && action.note == "PARTITION OF") {
-      TableLock parent;
-      parent.with_partitions = false;
-      parent.with_default_one = true;
-      add(action.other, LockMode::kAccessExclusive, std::move(parent));
+      lock.with_partitions = false;
+      lock.with_default_one = true;
+      add(action.other, LockMode::kAccessExclusive, lock);
     }
   }
 };
@@ -89,12 +122,12 @@ class TableLocks {
 
 std::vector<TableLock> table_locks(const Meaning& meaning) {
   TableLocks locks;
-  for (const Action& action : meaning.actions) locks.look(action);
+  for (const Action& action : meaning.actions) locks.look(action, true);
   return std::move(locks.found);
 }
 
-bool holds_others_up(const std::vector<TableLock>& locks) {
-  return std::ranges::any_of(locks, [](const TableLock& lock) { return lock.mode >= LockMode::kShare; });
+bool holds_others_up(const LockRequest& request) {
+  return std::ranges::any_of(request.wanted, [](const auto& wanted) { return holds_others_up(wanted.lock.mode); });
 }
 
 std::optional<Duration> Approach::look(Duration now, const std::vector<std::string>& holders) {

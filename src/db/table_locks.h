@@ -4,6 +4,8 @@
 // stand in the way, and then for a moment.
 #pragma once
 
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -27,14 +29,37 @@ struct TableLock {
   bool with_partitions = true;    // and whatever inherits from it
   bool with_default_one = false;  // with its default partition
 
-  friend bool operator==(const TableLock&, const TableLock&) = default;
+  // The fields above are an upper bound, for looking. These locks are taken for certain, so that taking them first
+  // blocks nothing that the statement would not block.
+  struct Certain {
+    bool table = false;
+    bool partitions = false;
+    bool partners = false;
+
+    friend auto operator<=>(const Certain&, const Certain&) = default;
+  };
+  Certain certain = {};
+
+  friend auto operator<=>(const TableLock&, const TableLock&) = default;
+};
+
+// The locks of one transaction, in the order in which its statements take them.
+struct LockRequest {
+  struct Wanted {
+    TableLock lock;
+    std::size_t statement = 0;  // the first that takes it
+    std::size_t settings = 0;   // so many of `settings` precede that statement
+  };
+  std::vector<Wanted> wanted;
+  std::vector<std::string> settings;  // the statements that change the search path
 };
 
 // Empty: it locks none against anybody, or it cannot be told which.
 std::vector<TableLock> table_locks(const Meaning& meaning);
 
-// Queries, or at least changes of rows, wait behind a statement that waits for one of these.
-bool holds_others_up(const std::vector<TableLock>& locks);
+// Queries, or at least changes of rows, wait behind a statement that waits for this lock.
+inline bool holds_others_up(LockMode mode) { return mode >= LockMode::kShare; }
+bool holds_others_up(const LockRequest& request);
 
 // When to ask. `now` counts from any moment on, and never goes back.
 class Approach {

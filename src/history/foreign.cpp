@@ -80,13 +80,21 @@ bool is_at(std::string table, const ProjectSchemas& schemas) {
 
 }  // namespace
 
-Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const ProjectSchemas& schemas) {
+Query foreign_candidates(const Driver& db) {
   std::set<std::string> marks;  // a column of each tool's table that few others have
   for (const ForeignTool* tool : foreign_tools()) marks.insert(words_of(tool->columns).front());
-  auto tables = db.find_tables({marks.begin(), marks.end()});
-  if (!tables) return std::unexpected(tables.error());
+  return db.tables_with({marks.begin(), marks.end()});
+}
+
+Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates, const ProjectSchemas& schemas) {
+  std::vector<Driver::ForeignTable> tables;
+  for (const Row& row : candidates) {
+    if (tables.empty() || tables.back().table != row[0]) tables.push_back({row[0], row[1], {}, {}, row[4] == "t"});
+    tables.back().columns.push_back(row[2]);
+    tables.back().types.push_back(row[3]);
+  }
   std::vector<ForeignHistory> histories;
-  for (const Driver::ForeignTable& table : *tables) {
+  for (const Driver::ForeignTable& table : tables) {
     const auto tool = tool_of(db, table);
     if (!tool) return std::unexpected(tool.error());
     if (*tool == nullptr) continue;
@@ -240,7 +248,7 @@ Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::v
                          .step = found != nullptr ? *found : KnownStep{step.id, step.content},
                          .directory = directory,
                          .applied = applied,
-                         .took = took,
+                         .took_ms = db.took(took),
                          .who = who});
 }
 

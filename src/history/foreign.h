@@ -13,8 +13,12 @@
 
 namespace syzygy::migration {
 
+// Finds the tables that may be other tools' histories.
+Query foreign_candidates(const Driver& db);
+
+// `candidates` are the rows of that query.
 // Where the project's settings say which table is its own, and that stands, the tool's others are another project's.
-Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const ProjectSchemas& schemas = {});
+Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates, const ProjectSchemas& schemas);
 
 // Which steps of the directory stand as applied, in its order. Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION,
 // NOTHING_TO_ADOPT, STEP_UNKNOWN. `at`: everything up to that id instead of what the table says; "zero": nothing.
@@ -51,7 +55,7 @@ std::optional<KeptTable> kept_table(std::string_view text);
 
 // Writes into a kept table that `step` was applied or reverted. `applied`: by our history, with it. Where the table
 // cannot say it (golang-migrate's single row, and what is applied is no prefix), it is left as it is. REQUIRES: the
-// step's own transaction.
+// step's own transaction. Deferred.
 Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::vector<KnownStep>& directory,
                const std::vector<StepId>& applied, Duration took, const std::string& who);
 

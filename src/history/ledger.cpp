@@ -59,6 +59,11 @@ std::vector<std::string> layout_sql(const Driver& db, int version) {
 }
 
 constexpr std::string_view kFirstDeployment = "first deployment";  // in audit.what: read again, so never changed
+// An audit row, because a role that does not own the tables cannot add a column. `detail` is the schema, and `reason`
+// the role whose default it was (Visibility::working_schema).
+constexpr const char* kSchemaRow = "'schema'";
+
+constexpr const char* kIsApplied = "application = $1 and direction = 'up' and reverted_by is null";
 
 bool truth(const std::string& text) { return text == "t" || text == "1" || text == "true"; }
 const char* text_of(bool value) { return value ? "1" : "0"; }
@@ -75,8 +80,69 @@ std::optional<Stage> stage_of(const std::string& text) {
   return std::nullopt;
 }
 
-OutcomeRow outcome_row(const Row& row) {
-  return {RoundId{row[0]}, token_of(row[1]), row[2] == "succeeded" ? Outcome::kSucceeded : Outcome::kFailed};
+std::optional<OutcomeRow> outcome_from(const Rows& rows) {
+  if (rows.empty()) return std::nullopt;
+  const Row& row = rows.front();
+  return OutcomeRow{RoundId{row[0]}, token_of(row[1]), row[2] == "succeeded" ? Outcome::kSucceeded : Outcome::kFailed};
+}
+
+Sql<int> version_from(const Rows& rows) {
+  const int version = rows.empty() ? 0 : std::atoi(rows[0][0].c_str());
+  if (version <= kLedgerVersion) return version;
+  return std::unexpected(SqlError{SqlError::Kind::kRefused,
+                                  "the tables that Syzygy keeps there have version " + std::to_string(version) +
+                                      ", and this program knows versions up to " + std::to_string(kLedgerVersion) +
+                                      ": a newer syzygy has been here, use that one",
+                                  "", 0});
+}
+
+std::optional<Ledger::Fence> fence_from(const Rows& rows) {
+  if (rows.empty()) return std::nullopt;
+  const Row& row = rows.front();
+  const auto claim_at = [&](std::size_t i) {
+    return ClaimRow{token_of(row[i]), IncarnationId{row[i + 1]}, RoundId{row[i + 2]}, truth(row[i + 3]),
+                    truth(row[i + 4])};
+  };
+  return Ledger::Fence{row[0], claim_at(1), claim_at(6), truth(row[11]), row[12], row[13]};
+}
+
+std::vector<AppliedRow> applied_from(const Rows& rows) {
+  std::vector<AppliedRow> applied;
+  for (const Row& row : rows) {
+    AppliedRow& one = applied.emplace_back();
+    one.step.id = StepId{row[0]};
+    one.step.content = row[2];
+    one.step.stage = truth(row[8]) ? std::nullopt : stage_of(row[1]);
+    one.who = row[3];
+    one.at = instant_of(row[4]);
+    one.took = duration_of(row[5]);
+    one.round = RoundId{row[6]};
+    one.token = token_of(row[7]);
+  }
+  return applied;
+}
+
+std::vector<Step> recent_from(const Rows& rows) {
+  std::vector<Step> steps;
+  for (const Row& row : rows) {
+    // Whether it ran in a transaction is not recorded, and no caller needs it.
+    steps.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]).value_or(Stage::kPreDeploy), row[3], true});
+  }
+  return steps;
+}
+
+std::vector<BegunStep> begun_from(const Rows& rows) {
+  std::vector<BegunStep> begun;
+  for (const Row& row : rows) {
+    const std::size_t line = row[6].find('\n');
+    begun.push_back({StepId{row[0]}, direction_of(row[1]), RoundId{row[2]}, token_of(row[3]), instant_of(row[4]),
+                     row[5], line == std::string::npos ? "" : row[6].substr(line + 1)});
+  }
+  return begun;
+}
+
+std::string reached_text(const RunInfo& run, std::string_view reached) {
+  return run.incarnation.value + "\n" + std::string(reached);
 }
 
 }  // namespace
@@ -95,37 +161,138 @@ std::string step_key(const StepId& id) {
   return key;
 }
 
+bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.value.contains('@'); }
+
 bool is_copied(const std::string& id, const Identity& here) {
   const auto at = id.find('@');
   return here.place_is_its_own && at != std::string::npos && id.substr(at + 1) != here.place;
 }
 
 Sql<void> Ledger::write(std::string_view sql, const std::vector<std::string>& params) {
-  auto rows = db_.query(sql, params);
-  if (!rows) return std::unexpected(std::move(rows.error()));
-  return {};
+  return db_.write({std::string(sql), params});
+}
+
+Sql<bool> Ledger::find_tables() {
+  const auto found = db_.find_ours(std::exchange(failed_, false));
+  if (!found) return std::unexpected(found.error());
+  if (!found->readable) return std::unexpected(SqlError{SqlError::Kind::kRights, found->words, "", 0});
+  has_target_ = found->has_target;
+  return found->schema;
 }
 
 Sql<int> Ledger::version() {
-  if (!found_) {
-    auto found = db_.find_ours();
-    if (!found) return std::unexpected(found.error());
-    if (!found->schema) return 0;
-    if (!found->readable) return std::unexpected(SqlError{SqlError::Kind::kRights, found->words, "", 0});
-  }
-  auto rows = db_.query(ledger_sql(db_, "version"));
-  found_ = rows.has_value();
+  const auto found = find_tables();
+  if (!found) return std::unexpected(found.error());
+  if (!*found) return 0;
+  const auto rows = db_.query(ledger_sql(db_, "version"));
+  failed_ = !rows;
   if (!rows) return std::unexpected(rows.error());
-  const int version = rows->empty() ? 0 : std::atoi((*rows)[0][0].c_str());
-  stands_ = version;
-  if (version > kLedgerVersion) {
-    return std::unexpected(SqlError{SqlError::Kind::kRefused,
-                                    "the tables that Syzygy keeps there have version " + std::to_string(version) +
-                                        ", and this program knows versions up to " + std::to_string(kLedgerVersion) +
-                                        ": a newer syzygy has been here, use that one",
-                                    "", 0});
+  return version_from(*rows);
+}
+
+Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) {
+  const auto found = find_tables();
+  if (!found) return std::unexpected(found.error());
+  std::vector<Query> queries{also};
+  if (*found) {
+    queries.push_back({ledger_sql(db_, "version")});
+    queries.push_back({fence_sql(), {application_}});
+    for (const char* name : {"applied", "recent", "begun", "last outcome"}) {
+      queries.push_back({ledger_sql(db_, name), {application_}});
+    }
+    queries.push_back({ledger_sql(db_, "outcome"), {application_, round.value}});
+    if (const Visibility* visibility = db_.visibility()) {
+      queries.push_back({"select a.detail, a.reason, w.schema, w.default_of from (" + last_schema_sql() + ") a, (" +
+                             visibility->working_schema() + ") w",
+                         {application_}});
+    }
   }
-  return version;
+  auto all = db_.query_all(queries);
+  if (!all) {
+    failed_ = true;
+    if (all.error().kind != SqlError::Kind::kRefused) return std::unexpected(all.error());
+    db_.rollback();
+    const auto known = version();  // a newer layout is the better explanation
+    return std::unexpected(known ? all.error() : known.error());
+  }
+  const std::vector<Rows>& rows = *all;
+  Contents contents;
+  contents.also = rows[0];
+  if (!*found) return contents;
+  if (const auto known = version_from(rows[1]); !known) return std::unexpected(known.error());
+  contents.fence = fence_from(rows[2]);
+  if (!contents.fence) return contents;
+  contents.applied = applied_from(rows[3]);
+  contents.recent = recent_from(rows[4]);
+  contents.begun = begun_from(rows[5]);
+  contents.last_outcome = outcome_from(rows[6]);
+  if (!round.empty()) contents.outcome = outcome_from(rows[7]);
+  if (db_.visibility() != nullptr && !contents.applied.empty()) {
+    auto other = compare_schemas(rows[8]);
+    if (!other) return std::unexpected(other.error());
+    contents.other_schema = std::move(*other);
+  }
+  return contents;
+}
+
+// A schema counts as moved, not as another one, if it was renamed or if the role's default search path was changed.
+Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
+  if (rows.empty()) return std::nullopt;
+  const Row& row = rows.front();
+  const OtherSchema other{row[0], row[2]};
+  if (other.recorded == other.current) return std::nullopt;
+  if (other.current.empty()) return other;
+  if (!row[1].empty() && row[1] == row[3]) return std::nullopt;
+  const auto exists = db_.visibility()->has_schema(other.recorded);
+  if (!exists) return std::unexpected(exists.error());
+  return *exists ? std::optional(other) : std::nullopt;
+}
+
+std::string Ledger::last_schema_sql() const {
+  return "select detail, reason from " + t("audit") + " where application = $1 and what = " + kSchemaRow +
+         " order by seq desc limit 1";
+}
+
+Sql<void> Ledger::write_schema(std::string_view who) {
+  const Visibility* visibility = db_.visibility();
+  if (visibility == nullptr) return {};
+  return write("insert into " + t("audit") + " (application, what, step, detail, who, reason, token, at) select $1, " +
+                   kSchemaRow + ", '', w.schema, $2, w.default_of, 0, " + db_.now() + " from (" +
+                   visibility->working_schema() + ") w where w.schema <> '' and (w.schema, w.default_of) not in (" +
+                   last_schema_sql() + ")",
+               {application_, std::string(who)});
+}
+
+Sql<void> Ledger::require_claim(const RunInfo& run) {
+  const std::string row = "select 1 from " + t("fence") + " where application = $1";
+  // Two statements, so that the conditions that follow see what the previous holder of the row has committed.
+  if (auto locked = write(row + db_.row_lock(false), {application_}); !locked) return locked;
+  return db_.require({"exists (" + row + " and token = $2 and incarnation = $3)",
+                      {application_, text_of(run.token), run.incarnation.value}});
+}
+
+Query Ledger::is_done(const Step& step) const {
+  return {
+      std::string(step.direction == Direction::kUp ? "" : "not ") + "exists (" + ledger_sql(db_, "is applied") + ")",
+      {application_, step_key(step.id)}};
+}
+
+Query Ledger::is_pending(const Step& step) const {
+  Query condition = is_done(step);
+  condition.sql = "not (" + condition.sql + ") and not exists (select 1 from " + t("begun") +
+                  " where application = $1 and key = $2 and failed = '')";
+  return condition;
+}
+
+Query Ledger::has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const {
+  return {"exists (select 1 from " + t("begun") + " where application = $1 and key = $2 and incarnation = $3)",
+          {application_, step_key(id), reached_text(run, reached)}};
+}
+
+Query Ledger::keeps(const std::string& kept_table, std::size_t applied) const {
+  return {"exists (select 1 from " + t("fence") + " where application = $1 and kept_table = $2) and ($2 = '' or " +
+              std::to_string(applied) + " = (select count(*) from " + t("history") + " where " + kIsApplied + "))",
+          {application_, kept_table}};
 }
 
 Sql<std::optional<std::string>> Ledger::id() {
@@ -158,7 +325,7 @@ Sql<bool> Ledger::prepare(const Identity& here) {
     }
     auto row = write(ledger_sql(db_, "write row"), {application_, minted});
     if (!row) return std::unexpected(row.error());
-    stands_ = kLedgerVersion;
+    has_target_ = true;
     auto fence = lock_fence(true);
     if (!fence) return std::unexpected(fence.error());
     if (fence->has_value() && is_copied((*fence)->id, here)) {
@@ -183,18 +350,16 @@ Sql<void> Ledger::begin_anew(const Fence& copied, const std::string& minted) {
                       "syzygy", "found when it was prepared", Instant{}, copied.claim.token});
 }
 
-Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) {
+std::string Ledger::fence_sql() const {
   std::string sql = ledger_sql(db_, "fence");
-  fill_in(sql, "{target}", stands_ < 2 ? "''" : "target");
-  auto rows = db_.query(sql + suffix, {application_});
+  fill_in(sql, "{target}", has_target_ ? "target" : "''");
+  return sql;
+}
+
+Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) {
+  auto rows = db_.query(fence_sql() + suffix, {application_});
   if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  const Row& row = rows->front();
-  const auto claim_at = [&](std::size_t i) {
-    return ClaimRow{token_of(row[i]), IncarnationId{row[i + 1]}, RoundId{row[i + 2]}, truth(row[i + 3]),
-                    truth(row[i + 4])};
-  };
-  return Fence{row[0], claim_at(1), claim_at(6), truth(row[11]), row[12], row[13]};
+  return fence_from(*rows);
 }
 
 Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
@@ -204,44 +369,7 @@ Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_
 Sql<std::vector<AppliedRow>> Ledger::applied() {
   auto rows = db_.query(ledger_sql(db_, "applied"), {application_});
   if (!rows) return std::unexpected(rows.error());
-  std::vector<AppliedRow> applied;
-  applied.reserve(rows->size());
-  for (const Row& row : *rows) {
-    AppliedRow one;
-    one.step.id = StepId{row[0]};
-    one.step.content = row[2];
-    one.step.stage = truth(row[8]) ? std::nullopt : stage_of(row[1]);
-    one.who = row[3];
-    one.at = instant_of(row[4]);
-    one.took = duration_of(row[5]);
-    one.round = RoundId{row[6]};
-    one.token = token_of(row[7]);
-    applied.push_back(std::move(one));
-  }
-  return applied;
-}
-
-Sql<std::vector<Step>> Ledger::recent() {
-  auto rows = db_.query(ledger_sql(db_, "recent"), {application_});
-  if (!rows) return std::unexpected(rows.error());
-  std::vector<Step> steps;
-  steps.reserve(rows->size());
-  for (const Row& row : *rows) {
-    // Whether it ran in a transaction is not recorded, and nobody asks.
-    steps.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]).value_or(Stage::kPreDeploy), row[3], true});
-  }
-  return steps;
-}
-
-Sql<std::vector<StepId>> Ledger::applied_ids() {
-  auto rows = db_.query("select step from " + t("history") +
-                            " where application = $1 and direction = 'up' and reverted_by is null order by seq",
-                        {application_});
-  if (!rows) return std::unexpected(rows.error());
-  std::vector<StepId> ids;
-  ids.reserve(rows->size());
-  for (const Row& row : *rows) ids.emplace_back(row[0]);
-  return ids;
+  return applied_from(*rows);
 }
 
 Sql<bool> Ledger::is_applied(const StepId& id) {
@@ -250,39 +378,17 @@ Sql<bool> Ledger::is_applied(const StepId& id) {
   return !rows->empty();
 }
 
-Sql<std::vector<BegunStep>> Ledger::read_begun(const std::string& name, const std::vector<std::string>& params) {
-  auto rows = db_.query(ledger_sql(db_, name), params);
+Sql<std::vector<BegunStep>> Ledger::begun() {
+  auto rows = db_.query(ledger_sql(db_, "begun"), {application_});
   if (!rows) return std::unexpected(rows.error());
-  std::vector<BegunStep> begun;
-  for (const Row& row : *rows) {
-    const std::size_t line = row[6].find('\n');
-    begun.push_back({StepId{row[0]}, direction_of(row[1]), RoundId{row[2]}, token_of(row[3]), instant_of(row[4]),
-                     row[5], line == std::string::npos ? "" : row[6].substr(line + 1)});
-  }
-  return begun;
+  return begun_from(*rows);
 }
-
-Sql<std::vector<BegunStep>> Ledger::begun() { return read_begun("begun", {application_}); }
 
 Sql<std::optional<BegunStep>> Ledger::begun(const StepId& id) {
-  auto marks = read_begun("begun step", {application_, step_key(id)});
-  if (!marks) return std::unexpected(marks.error());
-  if (marks->empty()) return std::nullopt;
-  return std::move(marks->front());
-}
-
-Sql<std::optional<OutcomeRow>> Ledger::last_outcome() {
-  auto rows = db_.query(ledger_sql(db_, "last outcome"), {application_});
+  auto rows = db_.query(ledger_sql(db_, "begun step"), {application_, step_key(id)});
   if (!rows) return std::unexpected(rows.error());
   if (rows->empty()) return std::nullopt;
-  return outcome_row(rows->front());
-}
-
-Sql<std::optional<OutcomeRow>> Ledger::outcome_of(const RoundId& round) {
-  auto rows = db_.query(ledger_sql(db_, "outcome"), {application_, round.value});
-  if (!rows) return std::unexpected(rows.error());
-  if (rows->empty()) return std::nullopt;
-  return outcome_row(rows->front());
+  return begun_from(*rows).front();
 }
 
 Sql<std::vector<HistoryEntry>> Ledger::history() {
@@ -302,7 +408,7 @@ Sql<std::vector<HistoryEntry>> Ledger::history() {
 
 Sql<std::vector<AuditEntry>> Ledger::audit() {
   auto rows = db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " + t("audit") +
-                            " where application = $1 order by seq",
+                            " where application = $1 and what <> " + kSchemaRow + " order by seq",
                         {application_});
   if (!rows) return std::unexpected(rows.error());
   std::vector<AuditEntry> entries;
@@ -347,28 +453,29 @@ Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view words) {
 }
 
 Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached) {
-  return write(ledger_sql(db_, "begun reached"),
-               {application_, step_key(id), run.incarnation.value + "\n" + std::string(reached)});
+  return write(ledger_sql(db_, "begun reached"), {application_, step_key(id), reached_text(run, reached)});
+}
+
+Sql<void> Ledger::write_reverted(const std::string& key, std::string_view which) {
+  return write("update " + t("history") + " set reverted_by = (select max(seq) from " + t("history") +
+                   " where application = $1 and key = $2) where " + kIsApplied + " and " + std::string(which),
+               {application_, key});
 }
 
 Sql<void> Ledger::write_history(const RunInfo& run, const Step& step, Duration took) {
-  auto rows = db_.query(ledger_sql(db_, "history"),
-                        {application_, step.id.value, step_key(step.id), std::string(to_string(step.direction)),
-                         std::string(to_string(step.stage)), step.content, run.who, std::to_string(took.count()),
-                         run.round.value, text_of(run.token), text_of(false)});
-  if (!rows) return std::unexpected(rows.error());
-  const std::string& seq = rows->front()[0];
-  if (step.direction == Direction::kUp) {
-    // "R__views@5d41402abc4b": what stood of R__views until now does not any more.
-    const auto at = step.id.value.find('@');
-    if (!step.id.value.starts_with("R__") || at == std::string::npos) return {};
-    const std::string key = step_key(step.id);
-    return write("update " + t("history") +
-                     " set reverted_by = $4 where application = $1 and direction = 'up' and reverted_by is null and "
-                     "key <> $2 and substr(key, 1, length($3)) = $3",
-                 {application_, key, key.substr(0, key.find('@') + 1), seq});
-  }
-  return write(ledger_sql(db_, "revert"), {application_, step_key(step.id), seq});
+  const std::string key = step_key(step.id);
+  std::string insert = ledger_sql(db_, "history");
+  fill_in(insert, "$8", db_.took(took));
+  auto done = write(insert, {application_, step.id.value, key, std::string(to_string(step.direction)),
+                             std::string(to_string(step.stage)), step.content, run.who, "", run.round.value,
+                             text_of(run.token), text_of(false)});
+  if (!done) return done;
+  if (step.direction == Direction::kDown) return write_reverted(key, "key = $2");
+  // "R__views@5d41402abc4b" replaces the previous text of R__views.
+  if (!is_repeatable(step.id)) return {};
+  const auto name = std::string_view(key).substr(0, key.find('@') + 1);
+  const std::string length = std::to_string(std::ranges::count_if(name, [](char c) { return (c & 0xC0) != 0x80; }));
+  return write_reverted(key, "key <> $2 and substr(key, 1, " + length + ") = substr($2, 1, " + length + ")");
 }
 
 Sql<void> Ledger::write_outcome(const RunInfo& run, Outcome outcome) {
@@ -387,13 +494,12 @@ Sql<void> Ledger::write_adopted(const KnownStep& step, std::string_view who) {
 
 Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
   if (auto gone = forget_begun(id); !gone) return gone;
-  auto rows = db_.query("insert into " + t("history") +
-                            " (application, step, key, direction, stage, content, who, at, took_ms, round, token, "
-                            "adopted) values ($1, $2, $3, 'down', '', '', $4, " +
-                            db_.now() + ", 0, '', 0, true) returning seq",
-                        {application_, id.value, step_key(id), std::string(who)});
-  if (!rows) return std::unexpected(rows.error());
-  return write(ledger_sql(db_, "revert"), {application_, step_key(id), rows->front()[0]});
+  auto done = write("insert into " + t("history") +
+                        " (application, step, key, direction, stage, content, who, at, took_ms, round, token, adopted) "
+                        "values ($1, $2, $3, 'down', '', '', $4, " +
+                        db_.now() + ", 0, '', 0, true)",
+                    {application_, id.value, step_key(id), std::string(who)});
+  return done ? write_reverted(step_key(id), "key = $2") : done;
 }
 
 Sql<void> Ledger::write_adoption(const std::string& kept_table) {
@@ -407,21 +513,24 @@ Sql<void> Ledger::write_content(const StepId& id, const std::string& content) {
                {application_, step_key(id), content});
 }
 
+std::string Ledger::first_deployment_sql() const {
+  return "select 1 from " + t("audit") + " where application = $1 and what = $2 and not exists (select 1 from " +
+         t("outcome") + " where application = $1 and outcome = 'succeeded') limit 1";
+}
+
 Sql<bool> Ledger::first_deployment_goes_on() {
-  auto rows =
-      db_.query("select 1 from " + t("audit") + " where application = $1 and what = $2 and not exists (select 1 from " +
-                    t("outcome") + " where application = $1 and outcome = 'succeeded') limit 1",
-                {application_, std::string(kFirstDeployment)});
+  auto rows = db_.query(first_deployment_sql(), {application_, std::string(kFirstDeployment)});
   if (!rows) return std::unexpected(rows.error());
   return !rows->empty();
 }
 
 Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
-  auto marked = first_deployment_goes_on();
-  if (!marked) return std::unexpected(marked.error());
-  if (*marked) return {};
-  return write_audit({std::string(kFirstDeployment), StepId{}, "applies everything, whatever its stage", run.who,
-                      "no code of this application could run here before", Instant{}, run.token});
+  return write("insert into " + t("audit") +
+                   " (application, what, step, detail, who, reason, token, at) select $1, $2, '', "
+                   "'applies everything, whatever its stage', $3, 'no code of this application could run here before', "
+                   "cast($4 as bigint), " +
+                   db_.now() + " where not exists (" + first_deployment_sql() + ")",
+               {application_, std::string(kFirstDeployment), run.who, text_of(run.token)});
 }
 
 Sql<void> Ledger::write_audit(const AuditEntry& entry) {

@@ -21,6 +21,8 @@ inline constexpr int kLedgerVersion = 2;
 // same_id).
 std::string step_key(const StepId& id);
 
+bool is_repeatable(const StepId& id);
+
 // The row that bears `id` was minted in another database than `here`, and came along when that was copied: restored
 // from a dump, or cloned. False where nobody can tell.
 bool is_copied(const std::string& id, const Identity& here);
@@ -50,17 +52,37 @@ class Ledger {
   // As fence(), locked until the end of the transaction.
   Sql<std::optional<Fence>> lock_fence(bool nowait);
   Sql<std::vector<AppliedRow>> applied();
-  Sql<std::vector<Step>> recent();
-  Sql<std::vector<StepId>> applied_ids();
   Sql<bool> is_applied(const StepId& id);
   Sql<std::vector<BegunStep>> begun();
   Sql<std::optional<BegunStep>> begun(const StepId& id);
-  Sql<std::optional<OutcomeRow>> last_outcome();
-  Sql<std::optional<OutcomeRow>> outcome_of(const RoundId& round);
   Sql<std::vector<HistoryEntry>> history();
   Sql<std::vector<AuditEntry>> audit();
 
-  // ---- writes. REQUIRES: a transaction that holds the fence row.
+  struct Contents {
+    std::optional<Fence> fence;  // nullopt: this application has no row, and all but `also` is empty
+    std::vector<AppliedRow> applied;
+    std::vector<Step> recent;
+    std::vector<BegunStep> begun;
+    std::optional<OutcomeRow> last_outcome;
+    std::optional<OutcomeRow> outcome;
+    std::optional<OtherSchema> other_schema;
+    Rows also;
+  };
+  // Everything that a plan needs, and the rows of `also`, in one round trip. REQUIRES: a transaction, but no version().
+  Sql<Contents> read_all(const RoundId& round, const Query& also);
+
+  // ---- conditions for Connection::require()
+  // Locks the fence row, and requires that it holds this claim. Deferred.
+  Sql<void> require_claim(const RunInfo& run);
+  // The history shows the result of the step: an up is applied, a down is not.
+  [[nodiscard]] Query is_done(const Step& step) const;
+  // The step is not done, and no run has left it with an unknown outcome.
+  [[nodiscard]] Query is_pending(const Step& step) const;
+  [[nodiscard]] Query has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const;
+  // The fence row names this table of another tool. If there is one, so many steps are applied.
+  [[nodiscard]] Query keeps(const std::string& kept_table, std::size_t applied) const;
+
+  // ---- writes, all deferred (db/connection.h). REQUIRES: a transaction that holds the fence row.
   Sql<void> write_claim(const ClaimRow& claim, const ClaimRow& previous);
   Sql<void> write_ended();
   Sql<void> write_target(std::string_view name);
@@ -79,22 +101,30 @@ class Ledger {
   Sql<void> write_adopted_revert(const StepId& id, std::string_view who);
   Sql<void> write_adoption(const std::string& kept_table);
   Sql<void> write_content(const StepId& id, const std::string& content);
+  // Records the schema in which this session creates objects, if it has changed.
+  Sql<void> write_schema(std::string_view who);
   Sql<void> write_audit(const AuditEntry& entry);
   // A first deployment that applies both stages has begun, and no round has succeeded since.
   Sql<bool> first_deployment_goes_on();
   Sql<void> mark_first_deployment(const RunInfo& run);  // once
 
  private:
+  Sql<bool> find_tables();
+  Sql<std::optional<OtherSchema>> compare_schemas(const Rows& rows);
+  [[nodiscard]] std::string fence_sql() const;
+  [[nodiscard]] std::string last_schema_sql() const;
+  [[nodiscard]] std::string first_deployment_sql() const;
+  // Marks the applied steps that match `which` as reverted by the newest row of `key`. Both may use $1 and $2 = `key`.
+  Sql<void> write_reverted(const std::string& key, std::string_view which);
   Sql<void> begin_anew(const Fence& copied, const std::string& minted);
   Sql<std::optional<Fence>> read_fence(const std::string& suffix);
-  Sql<std::vector<BegunStep>> read_begun(const std::string& name, const std::vector<std::string>& params);
   [[nodiscard]] std::string t(std::string_view name) const { return db_.table(name); }
   Sql<void> write(std::string_view sql, const std::vector<std::string>& params = {});
 
   Driver& db_;
   std::string application_;
-  int stands_ = kLedgerVersion;  // the layout that version() saw last
-  bool found_ = false;           // it was there, and readable; looked for again after an error
+  bool has_target_ = true;  // the fence has that column
+  bool failed_ = false;     // the last read did, so the tables may be gone
 };
 
 }  // namespace syzygy::migration

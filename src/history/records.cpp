@@ -1,5 +1,7 @@
 #include "history/records.h"
 
+#include <algorithm>
+
 namespace syzygy::migration {
 
 std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
@@ -10,6 +12,11 @@ std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
                      migration.statements, migration.repeatable});
   }
   return steps;
+}
+
+bool is_done(const Snapshot& snapshot, const Step& step) {
+  const auto same = [&](const AppliedRow& row) { return same_id(row.step.id, step.id); };
+  return std::ranges::any_of(snapshot.applied, same) == (step.direction == Direction::kUp);
 }
 
 std::vector<AppliedStep> applied_steps(const Snapshot& snapshot) {

@@ -103,6 +103,12 @@ struct ForeignHistory {
       {};  // of `versions`, at the same positions, where several files may have one number
 };
 
+// The history describes another schema than the one in which this session would create objects.
+struct OtherSchema {
+  std::string recorded;
+  std::string current;  // "" if no schema on the search path exists
+};
+
 inline constexpr std::size_t kRecentMax = 256;
 
 // All of it read in one snapshot of the database.
@@ -121,7 +127,11 @@ struct Snapshot {
   bool adopted = false;                // adopt() was called: other tools' tables are settled
   std::optional<Beginning> beginning;  // nullopt: this application has used the database
   std::vector<ForeignHistory> foreign;
+  std::optional<OtherSchema> other_schema = std::nullopt;
 };
+
+// The history shows the result of the step: an up is applied, a down is not.
+bool is_done(const Snapshot& snapshot, const Step& step);
 
 std::vector<AppliedStep> applied_steps(const Snapshot& snapshot);  // as make_plan() wants them
 

@@ -5,10 +5,10 @@
 -- parameter is text. {schema} stands before a table's name; {now} is an expression for a column of type {at}, {ms} such a column, `at`, in
 -- milliseconds. Whoever locks the fence's row writes that behind its SELECT. $1 is the application where a statement has one.
 
--- What prepare() runs, in order, from the version that stands on. A layout that has been released is never edited: the next change is a new one.
+-- What prepare() runs, in order, from the version that stands on. The columns of a released layout never change: that takes a new one.
 
 --- layout 1
-create table {schema}meta (version bigint not null);
+create table {schema}meta (version bigint primary key);  -- a publication rejects updates of a table without a key
 insert into {schema}meta (version) values (0);
 
 -- One row per application. `previous_*`: the claim before this one, for the comparison after an applier was lost.

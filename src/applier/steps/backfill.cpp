@@ -21,7 +21,6 @@ constexpr std::string_view kGoesOn = "a backfill that was stopped; the next run 
 constexpr std::uint64_t kPagesMin = 16;  // fewer would cost more than they fill
 constexpr Duration kBatchAim{8};         // its rows are locked for so long
 constexpr Duration kRowWait{20};         // for a row of somebody else's, while those of this batch are locked
-constexpr std::string_view kSerializationFailure = "40001";
 constexpr int kRowsMoved = 1'000;
 constexpr int kSearchesMax = 100;  // for rows that were moved behind its back
 
@@ -110,46 +109,48 @@ std::uint64_t first_page_left(const BegunStep& mark, const Backfill& backfill, c
 
 }  // namespace
 
-ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep& step, std::size_t index,
-                                          const Backfill& backfill, const ApplyOptions& options,
-                                          const OnProgress& progress, const std::stop_token& stop) {
-  const auto ours = [](SqlError error) {
-    return std::unexpected(Refused{std::move(error), std::nullopt, "the history"});
-  };
-  const auto theirs = [index](SqlError error) { return std::unexpected(Refused{std::move(error), index, ""}); };
+ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t index, const Backfill& backfill) {
+  const RunInfo& run = context.run;
+  const PlannedStep& step = context.step;
+  const OnProgress& progress = context.progress;
+  const std::stop_token& stop = context.stop;
   const auto started = Steady::now();
   const std::string fills = "UPDATE " + backfill.table + " SET " + backfill.set + " WHERE ";
   const std::string what = "filling " + one_shown_line(backfill.table + ": " + backfill.set);
   Lies lies;
   SideEffects effects;
   std::uint64_t page = 0;
-  auto ended = in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
-                              {"target_begun_before_commit", "target_begun_after_commit"}, progress, stop,
-                              [&](int) -> std::expected<Ended, Refused> {
-                                auto changed = check_history(step.step);
-                                if (!changed) return ours(changed.error());
-                                if (changed->has_value()) return std::move(*changed);
-                                auto found = look_how_it_lies(*db_, backfill.table);
-                                if (!found) return theirs(found.error());
-                                lies = std::move(*found);
-                                auto seen = read_side_effects(*db_, backfill);
-                                if (!seen) return theirs(seen.error());
-                                effects = std::move(*seen);
-                                auto before = ledger_.begun(step.step.id);
-                                if (!before) return ours(before.error());
-                                const bool same_way = *before && (*before)->direction == step.step.direction;
-                                page = same_way ? first_page_left(**before, backfill, lies) : 0;
-                                RunInfo nobody = run;
-                                nobody.round = RoundId{};
-                                auto done = ledger_.write_begun(nobody, step.step);
-                                if (done) done = ledger_.write_begun_ended(step.step.id, kGoesOn);
-                                if (done)
-                                  done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, lies));
-                                if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
-                                if (!done) return ours(done.error());
-                                return Ended{};
-                              });
+  const Body begin = [&](const RunOptions&) -> Sql<void> {
+    if (auto pending = require_pending(context); !pending) return pending;
+    auto found = look_how_it_lies(*db_, backfill.table);
+    if (!found) return std::unexpected(found.error());
+    lies = std::move(*found);
+    auto seen = read_side_effects(*db_, backfill);
+    if (!seen) return std::unexpected(seen.error());
+    effects = std::move(*seen);
+    auto before = ledger_.begun(step.step.id);
+    if (!before) return std::unexpected(before.error());
+    const bool same_way = *before && (*before)->direction == step.step.direction;
+    page = same_way ? first_page_left(**before, backfill, lies) : 0;
+    RunInfo nobody = run;
+    nobody.round = RoundId{};
+    auto done = ledger_.write_begun(nobody, step.step);
+    if (done) done = ledger_.write_begun_ended(step.step.id, kGoesOn);
+    if (done) done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, lies));
+    if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
+    return done;
+  };
+  auto ended = in_transaction(context,
+                              {.points = {"target_begun_before_commit", "target_begun_after_commit"},
+                               .left = Left::kGoesOn,
+                               .statement = index},
+                              begin);
   if (ended) return std::move(*ended);
+  // A crash or failover can lose the last batches. Each transaction therefore checks the mark of the one before it.
+  const auto expect_mark = [&] {
+    step_.reached = ledger_.has_reached(run, step.step.id, reached_page(page, backfill, lies));
+  };
+  expect_mark();
   warn_about(effects, backfill, progress);
   if (page > 0) {
     tell(progress, {.kind = Progress::Kind::kNotice,
@@ -158,8 +159,7 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
                     .blocker = std::nullopt});
   }
 
-  Driver::RunOptions heard = waits_of(what, progress, stop);
-  look_beside(heard, what, GivesWay::kNever, progress);
+  const RunOptions heard = run_options(context, what, GivesWay::kNever);
   Duration tell_at = options_.tell_after;
   const auto tell_how_far = [&] {
     Beside seen;
@@ -177,30 +177,25 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
   const auto batch = [&](const std::function<std::string(int attempt)>& statement, Duration row_wait,
                          const std::function<Sql<void>()>& then) -> Ended {
     Waiting waiting(options_, {});
-    const Body body = [&](int attempt) -> std::expected<Ended, Refused> {
-      const std::string sql = statement(attempt);
-      // Where the server dies with the last batches, it has lost how far they came as well.
-      if (auto set = db_->execute("set local synchronous_commit = off"); !set) return ours(set.error());
-      if (auto set = db_->limit_lock_wait(row_wait); !set) return ours(set.error());
-      waiting.limit = row_wait;
-      const auto asked = Steady::now();
+    waiting.limit = row_wait;
+    int attempt = 0;
+    const Body body = [&](const RunOptions& waits) {
+      const std::string sql = statement(++attempt);
       auto done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, lies));
-      if (!done) return ours(done.error());
-      const auto began = Steady::now();
-      if (done = db_->run(sql, waits_of(what, progress, stop)); !done) {
-        // The application moved a row to another partition while the batch waited for it: retry, as for a lock.
-        if (done.error().state == kSerializationFailure) done.error().kind = SqlError::Kind::kLockTimeout;
-        return theirs(done.error());
-      }
-      // Without the way to the server and back, which is no shorter for a smaller batch.
-      worked = std::max(Duration{0}, since(began) - std::chrono::duration_cast<Duration>(began - asked));
-      if (then) done = then();
-      if (!done) return ours(done.error());
-      return Ended{};
+      if (done) done = db_->table_locking()->limit_lock_wait(row_wait);
+      if (done) done = db_->submit({sql, index}, waits);
+      return done && then ? then() : done;
     };
-    Ended stopped =
-        in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
-                       {"target_batch_before_commit", "target_batch_after_commit"}, progress, stop, body, &waiting);
+    Ended stopped = in_transaction(context,
+                                   {.points = {"target_batch_before_commit", "target_batch_after_commit"},
+                                    .left = Left::kGoesOn,
+                                    .waiting = &waiting,
+                                    .what = what,
+                                    .flushes = false},
+                                   body);
+    expect_mark();
+    // Without the round trip, which is no shorter for a smaller batch.
+    worked = std::max(Duration{0}, step_.commit_took - db_->latency());
     auto* const failed = stopped ? std::get_if<StepFailed>(&*stopped) : nullptr;
     if (failed != nullptr && !effects.bridge_removal.empty()) {
       failed->message +=
@@ -254,21 +249,7 @@ ApplyResult GuardedTarget::apply_backfill(const RunInfo& run, const PlannedStep&
     if (auto stopped = batch(whole, options_.lock_timeout, {})) return std::move(*stopped);
   }
 
-  return record_applied(run, step, options, since(started), progress);
-}
-
-ApplyResult GuardedTarget::record_applied(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                          Duration took, const OnProgress& progress) {
-  const Body record = [&](int) -> std::expected<Ended, Refused> {
-    if (auto done = write_end(run, step.step, options, took); !done) {
-      return std::unexpected(Refused{done.error(), std::nullopt, "the history"});
-    }
-    return Ended{};
-  };
-  auto ended = in_transaction(run, step, Guard::kClaim, Left::kGoesOn,
-                              {"target_history_before_commit", "target_history_after_commit"}, progress, {}, record);
-  if (ended) return std::move(*ended);
-  return Applied{took, options.last};
+  return record_applied(context, Guard::kClaim, Left::kGoesOn, since(started));
 }
 
 }  // namespace syzygy::migration

@@ -118,15 +118,14 @@ Validation verification_of(const LegacySwap& swap, const SwapState& state, std::
 
 }  // namespace
 
-ApplyResult GuardedTarget::apply_with_verified_swaps(const RunInfo& run, const PlannedStep& step,
-                                                     const ApplyOptions& options, const OnProgress& progress,
-                                                     const std::stop_token& stop) {
+ApplyResult GuardedTarget::apply_with_verified_swaps(const Context& context) {
+  const PlannedStep& step = context.step;
   std::vector<std::pair<std::size_t, Validation>> verified;
   const auto without_constraints = [&](ApplyResult result) {
     if (!std::holds_alternative<StepFailed>(result)) return result;
     for (const auto& [index, validation] : verified) {
       // Best effort: every row satisfies the constraint, and the next run replaces it.
-      static_cast<void>(run_on_behalf({run, step, index, progress, stop}, {validation.drop()}, Left::kNothing));
+      static_cast<void>(run_on_behalf(context, index, {validation.drop()}, Left::kNothing));
     }
     return result;
   };
@@ -134,33 +133,31 @@ ApplyResult GuardedTarget::apply_with_verified_swaps(const RunInfo& run, const P
     auto swap = read_legacy_swap(step.statements, index);
     if (!swap) swap = read_legacy_not_null(step.statements[index].text);
     if (!swap) continue;
-    tell(progress,
+    tell(context.progress,
          {.kind = Progress::Kind::kNotice,
           .text = "warning: " + step.file + " belongs to a column swap that does not compare the columns; verifying " +
                   one_shown_line(swap->table + "." + swap->copy) + " first",
           .blocker = std::nullopt});
     SwapState state;
-    const Body read = [&](int) -> std::expected<Ended, Refused> {
-      auto changed = check_history(step.step);
-      if (!changed) return std::unexpected(Refused{changed.error(), std::nullopt, "the history"});
-      if (changed->has_value()) return std::move(*changed);
-      auto found = run_settings(step, index);
-      auto seen = found ? read_swap_state(*db_, *swap) : std::unexpected(found.error());
-      found = seen ? db_->reset_session() : std::unexpected(seen.error());
-      if (!found) return std::unexpected(Refused{found.error(), index, ""});
+    const Body read = [&](const RunOptions& waits) -> Sql<void> {
+      auto done = require_pending(context);
+      if (done) done = submit_settings(step, index, waits);
+      auto seen = done ? read_swap_state(*db_, *swap) : std::unexpected(done.error());
+      if (!seen) return std::unexpected(seen.error());
       state = std::move(*seen);
-      return Ended{};
+      return db_->reset_session();
     };
-    Ended ended = in_transaction(run, step, Guard::kClaim, Left::kNothing,
-                                 {"target_batch_before_commit", "target_batch_after_commit"}, progress, stop, read);
+    Ended ended = in_transaction(
+        context,
+        {.points = {"target_batch_before_commit", "target_batch_after_commit"}, .statement = index, .flushes = false},
+        read);
     if (ended) return without_constraints(std::move(*ended));
     Validation validation = verification_of(*swap, state, index);
-    ended = validate({run, step, index, progress, stop}, validation);
+    ended = validate(context, index, validation);
     if (ended) return without_constraints(std::move(*ended));
     verified.emplace_back(index, std::move(validation));
   }
-  return without_constraints(step.step.atomic ? apply_atomic(run, step, options, progress, stop)
-                                              : apply_outside(run, step, options, progress, stop));
+  return without_constraints(step.step.atomic ? apply_atomic(context) : apply_outside(context));
 }
 
 }  // namespace syzygy::migration

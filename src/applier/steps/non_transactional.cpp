@@ -1,23 +1,41 @@
-// non_transactional.cpp - steps outside a transaction: the step lock stands around them instead of the row's, and a
-// mark says that they have begun. What of them may be run again, and from where, is in repeat.h.
+// non_transactional.cpp - a step that cannot run in one transaction. The step lock fences it, and a mark records that
+// it has begun. repeat.h decides what may run again, and from where.
 #include <algorithm>
 #include <utility>
 
 #include "applier/guarded_target.h"
 #include "applier/repeat.h"
+#include "applier/statements.h"
 #include "base/kill_point.h"
 
 namespace syzygy::migration {
+namespace {
 
-ApplyResult GuardedTarget::apply_outside(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                         const OnProgress& progress, const std::stop_token& stop) {
-  if (break_glass_) return run_outside(run, step, options, true, progress, stop);  // the step lock is held already
+// One past the statement that ends the transaction which `index` begins; otherwise one past `index`.
+std::size_t end_of_unit(const PlannedStep& step, std::size_t index) {
+  const std::size_t count = step.statements.size();
+  std::size_t last = index;
+  if (index < count && bracket_of(step.statements[index].text) == Bracket::kOpens) {
+    while (last + 1 < count && bracket_of(step.statements[last].text) != Bracket::kCloses) ++last;
+  }
+  return last + 1;
+}
+
+LockRequest locks_of_unit(const PlannedStep& step, std::size_t index) {
+  return builds_concurrently(step, index) ? LockRequest{} : lock_request(step, index, end_of_unit(step, index));
+}
+
+}  // namespace
+
+ApplyResult GuardedTarget::apply_outside(const Context& context) {
+  const PlannedStep& step = context.step;
+  if (break_glass_) return run_outside(context, true);  // the step lock is held already
   if (auto connected = db_->connect(); !connected) return Lost{connected.error()};
-  if (!db_->why_no_step_lock().empty()) return run_outside(run, step, options, false, progress, stop);
+  if (!db_->why_no_step_lock().empty()) return run_outside(context, false);
 
   Waiting waiting(options_, {});
   for (int attempt = 1;; ++attempt) {
-    if (stop.stop_requested()) return Cancelled{true};
+    if (context.stop.stop_requested()) return Cancelled{true};
     auto held = db_->try_step_lock(StepLock::kShared);
     if (!held && held.error().kind == SqlError::Kind::kLost && attempt == 1) {
       // The session died while it was idle.
@@ -28,227 +46,234 @@ ApplyResult GuardedTarget::apply_outside(const RunInfo& run, const PlannedStep& 
     if (!held) return result_of({held.error(), std::nullopt, "the step lock"}, step, Left::kNothing);
     if (*held) break;
     const Refused busy{{SqlError::Kind::kRefused, "another run holds it", "", 0}, std::nullopt, "the step lock"};
-    if (wait_for_lock(busy, step, waiting, progress, stop)) continue;
-    if (stop.stop_requested()) return Cancelled{true};
+    if (wait_for_lock(busy, step, waiting, context.progress, context.stop)) continue;
+    if (context.stop.stop_requested()) return Cancelled{true};
     return result_of(busy, step, Left::kNothing);
   }
-  ApplyResult result = run_outside(run, step, options, true, progress, stop);
+  ApplyResult result = run_outside(context, true);
   if (!db_->connected()) return result;
   // The session must not keep the lock: where it cannot be given back, the session goes.
   if (auto released = db_->release_step_lock(); !released) db_->disconnect();
   return result;
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::without_invalid_indexes(const PlannedStep& step,
-                                                                                   std::size_t index,
-                                                                                   const OnProgress& progress,
-                                                                                   const std::stop_token& stop) {
-  if (index >= step.meanings.size()) return {};
-  const auto refused = [&](SqlError error) { return std::unexpected(Refused{std::move(error), index, ""}); };
+Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recovery& recovery, const Meaning& meaning) {
+  const auto began = Steady::now();
   for (;;) {
-    auto builder = db_->index_builder(step.meanings[index]);
-    if (!builder) return refused(std::move(builder.error()));
+    auto builder = recovery.index_builder(meaning);
+    if (!builder) return std::unexpected(builder.error());
     if (!*builder) break;
-    tell(progress, {.kind = Progress::Kind::kBlocked,
-                    .text = "another session is building this index; waiting for its end: " + (*builder)->session,
-                    .blocker = *builder});
-    if (!pause(options_.poll_interval, stop)) return refused({SqlError::Kind::kCancelled, "stopped", "", 0});
+    if (options_.lock_patience.count() > 0 && since(began) >= options_.lock_patience) {
+      return std::unexpected(SqlError{
+          SqlError::Kind::kRefused,
+          (*builder)->session + " is still building this index after " + in_words(since(began)) + " (--lock-patience)",
+          "", 0});
+    }
+    tell(context.progress,
+         {.kind = Progress::Kind::kBlocked,
+          .text = "another session is building this index; waiting for its end: " + (*builder)->session,
+          .blocker = *builder,
+          .waited = since(began)});
+    if (!pause(options_.poll_interval, context.stop)) {
+      return std::unexpected(SqlError{SqlError::Kind::kCancelled, "stopped", "", 0});
+    }
   }
-  auto dropped = db_->drop_invalid_indexes(step.meanings[index]);
-  if (!dropped) return refused(std::move(dropped.error()));
+  auto dropped = recovery.drop_invalid_indexes(meaning);
+  if (!dropped) return std::unexpected(dropped.error());
   for (const std::string& name : *dropped) {
-    tell(progress, {.kind = Progress::Kind::kIndexDropped,
-                    .text = "dropped the INVALID index " + name + " that an earlier build left; building it anew",
-                    .blocker = std::nullopt});
+    report(context.progress, Progress::Kind::kIndexDropped,
+           "dropped the INVALID index " + name + " that an earlier build left; building it anew");
   }
   return {};
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::attempt_outside(const PlannedStep& step, std::size_t index,
-                                                                           int attempt, GivesWay gives_way,
-                                                                           const OnProgress& progress,
-                                                                           const std::stop_token& stop) {
+std::expected<void, GuardedTarget::Refused> GuardedTarget::run_alone(const Context& context, std::size_t index,
+                                                                     const RunOptions& waits) {
+  const PlannedStep& step = context.step;
   const auto refused = [&](SqlError error) { return std::unexpected(Refused{std::move(error), index, ""}); };
-  if (auto clean = without_invalid_indexes(step, index, progress, stop); !clean) return clean;
-  if (index < step.meanings.size()) {
-    auto rest = db_->rest_of(step.meanings[index]);
-    if (!rest) return refused(std::move(rest.error()));
+  Recovery* recovery = index < step.meanings.size() ? db_->recovery() : nullptr;
+  if (recovery != nullptr) {
+    if (auto clean = without_invalid_indexes(context, *recovery, step.meanings[index]); !clean)
+      return refused(clean.error());
+    const auto rest = recovery->rest_of(step.meanings[index]);
+    if (!rest) return refused(rest.error());
     if (*rest) {
-      tell(progress, {.kind = Progress::Kind::kNotice,
-                      .text = "an earlier run was stopped in the middle of this statement; finishing it: " + **rest,
-                      .blocker = std::nullopt});
-      if (auto done = db_->run(**rest, waits_of(**rest, progress, stop)); !done)
-        return refused(std::move(done.error()));
+      report(context.progress, Progress::Kind::kNotice,
+             "an earlier run was stopped in the middle of this statement; finishing it: " + **rest);
+      if (auto done = db_->run(**rest, run_options(context, **rest, GivesWay::kNever)); !done)
+        return refused(done.error());
       return {};
     }
   }
-  const Commits commits = commits_itself(step, index);
-  const auto before = commits == Commits::kNever ? std::nullopt : db_->transactions_begun();
-  auto done = run_statement(step, index, attempt, gives_way, progress, stop);
-  if (done || commits == Commits::kNever || done.error().error.kind == SqlError::Kind::kLost) return done;
-  if (done.error().error.words == kStopped) return done;
-  const auto after = before ? db_->transactions_begun() : std::nullopt;
-  // Its own, and that of the question.
-  done.error().unfinished = before && after ? *after > *before + 2 : commits == Commits::kLikely;
-  return done;
+  if (auto checked = warn_of_hidden_rows(context, index, waits); !checked) return refused(checked.error());
+  const Commits commits = recovery == nullptr ? Commits::kNever : commits_itself(step, index);
+  const auto before = commits == Commits::kNever ? std::nullopt : recovery->transactions_begun();
+  if (context.stop.stop_requested()) return refused({SqlError::Kind::kCancelled, kStopped, "", 0});
+  waits.on_statement(index);
+  auto done = db_->run(step.statements[index].text, waits);
+  if (done) return {};
+  Refused failed{std::move(done.error()), index, ""};
+  if (commits != Commits::kNever && failed.error.kind != SqlError::Kind::kLost) {
+    const auto after = before ? recovery->transactions_begun() : std::nullopt;
+    // Its own transaction, and that of the query.
+    failed.unfinished = before && after ? *after > *before + 2 : commits == Commits::kLikely;
+  }
+  return std::unexpected(std::move(failed));
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::statements_outside(const RunInfo& run,
-                                                                              const PlannedStep& step, std::size_t from,
-                                                                              const OnProgress& progress,
-                                                                              const std::stop_token& stop,
-                                                                              std::size_t& finished) {
-  bool own_transaction = false;  // the file has begun one itself: a statement of it cannot be tried again alone
-  bool open = false;             // and it is not over
-  finished = from;
-  for (std::size_t i = 0; i < step.statements.size(); ++i) {
-    if (i < from && !is_for_session(step, i)) continue;
-    const auto refused = [&](SqlError error) { return std::unexpected(Refused{std::move(error), i, ""}); };
-    const bool concurrently = builds_concurrently(step, i);
-    Waiting waiting(options_, own_transaction ? std::vector<TableLock>{} : locks_outside(step, i));
-    const Bracket bracket = bracket_of(step.statements[i].text);
-    own_transaction = own_transaction || bracket != Bracket::kNone;
-    const bool in_passing = !own_transaction && holds_others_up(waiting.locks);
-    // What may not be run again is not cut short, either, as long as nobody waits behind it. Through a pooler that
-    // cannot be seen.
-    const bool patient = !own_transaction && options_.lock_timeout.count() > 0 &&
-                         commits_itself(step, i) == Commits::kLikely && db_->why_no_step_lock().empty();
-    const GivesWay gives_way = patient                                      ? GivesWay::kWhileItWaits
-                               : !own_transaction && is_one_change(step, i) ? GivesWay::kToThoseBehind
-                                                                            : GivesWay::kNever;
-    for (int attempt = 1;; ++attempt) {
-      auto done = wait_until_free(waiting, step, i, progress, stop);
-      // A CONCURRENTLY takes a lock that blocks nobody's reads and writes, and then waits for everybody else's
-      // transactions: with a lock timeout it would fail there, and leave an INVALID index behind. Two of them on one
-      // table wait for each other, until the server breaks the deadlock.
-      waiting.limit = concurrently ? Duration{0}
-                      : patient    ? options_.lock_patience
-                      : in_passing ? waiting.wait
-                                   : options_.lock_timeout;
-      const auto began = Steady::now();
-      if (done) {
-        if (auto limited = db_->prepare_outside(waiting.limit); !limited) return refused(limited.error());
-        done = attempt_outside(step, i, attempt, gives_way, progress, stop);
-      }
-      if (done) break;
-      if (patient && done.error().error.kind == SqlError::Kind::kGaveWay) {
-        done.error().error = {SqlError::Kind::kLockTimeout,
-                              "it waited for a lock, and others waited behind it for longer than --lock-timeout",
-                              "55P03", 0};
-      }
-      if (done.error().unfinished) return done;
-      if (patient) waiting.limit = std::clamp(since(began), Duration{1}, std::max(waiting.limit, Duration{1}));
-      const bool again = may_come_again(done.error()) && !own_transaction && !leaves_unnamed_index(step, i);
-      if (again && !out_of_patience(waiting) && wait_for_lock(done.error(), step, waiting, progress, stop)) continue;
-      if (again && stop.stop_requested()) {
-        done.error().error.kind = SqlError::Kind::kCancelled;
-      } else if (again) {
-        end_of_patience(done.error(), step, waiting);
-      }
-      return done;
+std::expected<void, GuardedTarget::Refused> GuardedTarget::run_together(const Context& context, std::size_t from,
+                                                                        std::size_t end, Waiting& waiting,
+                                                                        const RunOptions& waits) {
+  if (context.stop.stop_requested()) {
+    return std::unexpected(Refused{{SqlError::Kind::kCancelled, kStopped, "", 0}, from, ""});
+  }
+  const std::string& first = context.step.statements[from].text;
+  const bool own = bracket_of(first) == Bracket::kOpens;
+  auto done = own ? db_->submit({first, from}, waits) : db_->begin_write();
+  if (done && own && db_->table_locking() != nullptr)
+    done = db_->table_locking()->limit_lock_wait(options_.lock_timeout);
+  if (done) done = submit_statements(context, own ? from + 1 : from, end, waiting, waits);
+  if (done) done = own ? db_->send() : db_->commit_unflushed(waits);
+  if (done) return {};
+  db_->rollback();
+  return std::unexpected(refusal(std::move(done.error()), from, ""));
+}
+
+std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Context& context, std::size_t index,
+                                                                    std::size_t end) {
+  const PlannedStep& step = context.step;
+  // After COMMIT AND CHAIN, a statement cannot be retried by itself.
+  const bool inside = db_->in_transaction();
+  const bool alone = !inside && end == index + 1;
+  const bool direct = db_->why_no_step_lock().empty();
+  Waiting waiting(options_, inside ? LockRequest{} : locks_of_unit(step, index));
+  // What may not be run again is not cut short either, as long as no session waits behind it. A pooler hides that.
+  const bool patient =
+      alone && direct && options_.lock_timeout.count() > 0 && commits_itself(step, index) == Commits::kLikely;
+  const bool repeatable = alone && is_one_change(step, index);
+  const GivesWay gives_way = patient      ? GivesWay::kWhileItWaits
+                             : repeatable ? GivesWay::kToThoseBehind
+                                          : GivesWay::kNever;
+  for (int attempt = 1;; ++attempt) {
+    if (auto free = wait_until_free(context, waiting); !free) return free;
+    // CONCURRENTLY blocks no reads or writes, but waits for all other transactions. A lock timeout would fail it there
+    // and leave an INVALID index.
+    waiting.limit = builds_concurrently(step, index)            ? Duration{0}
+                    : patient                                   ? options_.lock_patience
+                    : alone && holds_others_up(waiting.request) ? waiting.wait
+                                                                : options_.lock_timeout;
+    waiting.attempt.limit = waiting.limit;
+    if (auto limited = db_->prepare_outside(waiting.limit); !limited) {
+      return std::unexpected(Refused{limited.error(), index, ""});
     }
-    open = bracket == Bracket::kOpens || (open && bracket != Bracket::kCloses);
-    if (open || i < from) continue;
-    finished = i + 1;
-    // Whoever begins this step anew goes on behind what stands. Where the file has taken that right away, he is told
-    // less.
+    // Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler.
+    const bool wraps = repeatable && holds_others_up(waiting.request) && (waiting.found.size() > 1 || !direct) &&
+                       step.meanings[index].in_transaction == InTransaction::kAllowed &&
+                       bracket_of(step.statements[index].text) == Bracket::kNone;
+    if (wraps) waiting.attempt.limit = options_.lock_timeout;
+    const auto began = Steady::now();
+    const RunOptions waits = run_options(context, one_shown_line(step.statements[index].text), gives_way, attempt);
+    auto done =
+        wraps || end > index + 1 ? run_together(context, index, end, waiting, waits) : run_alone(context, index, waits);
+    if (done) return {};
+
+    Refused& refused = done.error();
+    if (patient && refused.error.kind == SqlError::Kind::kGaveWay) {
+      refused.error = {SqlError::Kind::kLockTimeout,
+                       "it waited for a lock, and others waited behind it for longer than --lock-timeout", "55P03", 0};
+    }
+    if (patient) waiting.limit = std::clamp(since(began), Duration{1}, std::max(waiting.limit, Duration{1}));
+    if (refused.unfinished || inside || leaves_unnamed_index(step, index)) return done;
+    if (!retries(context, refused, waiting, since(began))) return done;
+  }
+}
+
+std::expected<void, GuardedTarget::Refused> GuardedTarget::statements_outside(const Context& context, std::size_t from,
+                                                                              std::size_t& finished) {
+  const PlannedStep& step = context.step;
+  finished = from;
+  for (std::size_t i = 0; i < from; ++i) {
+    if (!is_for_session(step, i) || is_lock(step, i) || sets_transaction(step, i)) continue;
+    if (auto done = run_unit(context, i, i + 1); !done) return done;
+  }
+  for (std::size_t i = from, end = 0; i < step.statements.size(); i = end) {
+    end = end_of_unit(step, i);
+    if (auto done = run_unit(context, i, end); !done) return done;
+    if (db_->in_transaction()) continue;
+    finished = end;
+    // The next run resumes here. If the file has set a role that may not write this, that run knows less.
     if (finished < step.statements.size()) {
-      static_cast<void>(ledger_.write_reached(run, step.step.id, reached_statements(step, finished)));
+      static_cast<void>(ledger_.write_reached(context.run, step.step.id, reached_statements(step, finished)));
     }
   }
   return {};
 }
 
-// Those of a statement alone, or of the transaction that it begins.
-std::vector<TableLock> GuardedTarget::locks_outside(const PlannedStep& step, std::size_t index) {
-  if (index >= step.statements.size() || builds_concurrently(step, index)) return {};
-  std::size_t end = index + 1;
-  if (bracket_of(step.statements[index].text) != Bracket::kNone) {
-    while (end < step.statements.size() && bracket_of(step.statements[end].text) == Bracket::kNone) ++end;
-  }
-  return locks_of(step, index, end);
+ApplyResult GuardedTarget::record_failed(const Context& context, Guard guard, const Refused& refused,
+                                         std::size_t finished) {
+  const PlannedStep& step = context.step;
+  const SqlError& error = refused.error;
+  if (error.kind == SqlError::Kind::kLost) return result_of(refused, step, Left::kSome);
+  db_->rollback();  // a transaction that the file itself began
+  // The mark stays as it is, which says that the outcome is unknown.
+  if (refused.unfinished) return result_of(refused, step, Left::kNobodyKnows);
+  const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
+  const std::string reached = finished == 0 ? "" : reached_statements(step, finished);
+  const Body mark = [&](const RunOptions&) {
+    auto done = db_->reset_session();
+    if (done && untouched) return ledger_.forget_begun(step.step.id);
+    if (done) done = ledger_.write_begun_ended(step.step.id, error.words);
+    return done ? ledger_.write_reached(context.run, step.step.id, reached) : done;
+  };
+  // If this fails, the mark also stays, and the next applier reports an unknown outcome.
+  static_cast<void>(in_transaction(
+      {context.run, step, context.options, {}, {}},
+      {.points = {"target_mark_before_commit", "target_mark_after_commit"}, .left = Left::kSome, .guard = guard},
+      mark));
+  return result_of(refused, step, untouched ? Left::kNothing : reached.empty() ? Left::kSome : Left::kGoesOn);
 }
 
-ApplyResult GuardedTarget::run_outside(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                       bool fenced, const OnProgress& progress, const std::stop_token& stop) {
-  const auto ours = [](SqlError error) {
-    return std::unexpected(Refused{std::move(error), std::nullopt, "the history"});
-  };
-  // Nothing has begun while the first one waits: whatever happens then, it can be told that nothing was done.
-  Waiting waiting(options_, locks_outside(step, 0));
-  if (auto free = wait_until_free(waiting, step, 0, progress, stop); !free) {
-    return result_of(free.error(), step, Left::kNothing);
-  }
+ApplyResult GuardedTarget::run_outside(const Context& context, bool fenced) {
+  const RunInfo& run = context.run;
+  const PlannedStep& step = context.step;
+  // Waiting for the first locks before the mark is written leaves nothing in doubt if the run ends meanwhile.
+  Waiting waiting(options_, locks_of_unit(step, 0));
+  if (auto free = wait_until_free(context, waiting); !free) return result_of(free.error(), step, Left::kNothing);
   const auto started = Steady::now();
   std::size_t from = 0;
-  auto ended = in_transaction(
-      run, step, fenced && !break_glass_ ? Guard::kClaimAndStepLock : Guard::kClaim, Left::kNothing,
-      {"target_begun_before_commit", "target_begun_after_commit"}, progress, stop,
-      [&](int) -> std::expected<Ended, Refused> {
-        auto changed = check_history(step.step);
-        if (!changed) return ours(changed.error());
-        if (changed->has_value()) return std::move(*changed);
-        if (auto made = db_->make_project_schemas(); !made) {
-          return std::unexpected(Refused{made.error(), std::nullopt, "what must stand before the statements"});
-        }
-        auto before = ledger_.begun(step.step.id);
-        if (!before) return ours(before.error());
-        const bool same_way = *before && (*before)->direction == step.step.direction;
-        from = same_way ? first_left(step, (*before)->reached) : 0;
-        auto done = ledger_.write_begun(run, step.step);
-        if (done && from > 0) done = ledger_.write_reached(run, step.step.id, (*before)->reached);
-        if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
-        if (!done) return ours(done.error());
-        return Ended{};
-      });
+  const Body begin = [&](const RunOptions&) -> Sql<void> {
+    auto done = require_pending(context);
+    if (done) done = make_project_schemas();
+    if (done) done = pin_server();
+    const auto before = done ? ledger_.begun(step.step.id) : std::unexpected(done.error());
+    if (!before) return std::unexpected(before.error());
+    const bool same_way = *before && (*before)->direction == step.step.direction;
+    from = same_way ? first_left(step, (*before)->reached) : 0;
+    done = ledger_.write_begun(run, step.step);
+    if (done && from > 0) done = ledger_.write_reached(run, step.step.id, (*before)->reached);
+    if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
+    return done;
+  };
+  auto ended = in_transaction(context,
+                              {.points = {"target_begun_before_commit", "target_begun_after_commit"},
+                               .guard = fenced && !break_glass_ ? Guard::kClaimAndStepLock : Guard::kClaim},
+                              begin);
   if (ended) return std::move(*ended);
   if (from > 0) {
-    tell(progress,
-         {.kind = Progress::Kind::kNotice,
-          .text = "goes on with statement " + std::to_string(from + 1) + " of " +
-                  std::to_string(step.statements.size()) + ": what stands before it was done by an earlier run",
-          .blocker = std::nullopt});
+    report(context.progress, Progress::Kind::kNotice,
+           "goes on with statement " + std::to_string(from + 1) + " of " + std::to_string(step.statements.size()) +
+               ": what stands before it was done by an earlier run");
   }
 
+  const Guard guard = fenced ? Guard::kStepLock : Guard::kClaim;
   std::size_t finished = 0;
-  auto done = statements_outside(run, step, from, progress, stop, finished);
-  if (!done) {
-    const SqlError& error = done.error().error;
-    if (error.kind == SqlError::Kind::kLost) return result_of(done.error(), step, Left::kSome);
-    db_->rollback();  // of a transaction that the file itself began
-    // The mark stays as it is: the truth about a statement of which nobody knows how far it came.
-    if (done.error().unfinished) return result_of(done.error(), step, Left::kNobodyKnows);
-    const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
-    const std::string reached = finished == 0 ? "" : reached_statements(step, finished);
-    // A mark that cannot be written is left as "begun": the next claimer then knows less, and says so.
-    static_cast<void>(in_transaction(run, step, fenced ? Guard::kStepLock : Guard::kClaim, Left::kSome,
-                                     {"target_mark_before_commit", "target_mark_after_commit"}, {}, {},
-                                     [&](int) -> std::expected<Ended, Refused> {
-                                       auto written = db_->reset_session();
-                                       if (written && untouched) {
-                                         written = ledger_.forget_begun(step.step.id);
-                                       } else if (written) {
-                                         written = ledger_.write_begun_ended(step.step.id, error.words);
-                                         if (written) written = ledger_.write_reached(run, step.step.id, reached);
-                                       }
-                                       if (!written) return ours(written.error());
-                                       return Ended{};
-                                     }));
-    return result_of(done.error(), step, untouched ? Left::kNothing : reached.empty() ? Left::kSome : Left::kGoesOn);
+  if (auto done = statements_outside(context, from, finished); !done) {
+    return record_failed(context, guard, done.error(), finished);
   }
   SYZYGY_KILL_POINT("target_outside_statements_done");
-
-  const Duration took = since(started);
-  ended = in_transaction(run, step, fenced ? Guard::kStepLock : Guard::kClaim, Left::kSome,
-                         {"target_history_before_commit", "target_history_after_commit"}, progress, {},
-                         [&](int) -> std::expected<Ended, Refused> {
-                           auto written = write_end(run, step.step, options, took);
-                           if (!written) return ours(written.error());
-                           return Ended{};
-                         });
-  if (!ended) return Applied{took, options.last};
-  if (auto* fenced_out = std::get_if<FencedOut>(&*ended)) fenced_out->after_effect = true;
-  return std::move(*ended);
+  ApplyResult result = record_applied(context, guard, Left::kSome, since(started));
+  if (auto* fenced_out = std::get_if<FencedOut>(&result)) fenced_out->after_effect = true;
+  return result;
 }
 
 }  // namespace syzygy::migration

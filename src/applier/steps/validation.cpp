@@ -6,47 +6,51 @@
 
 #include "applier/guarded_target.h"
 #include "applier/repeat.h"
+#include "applier/statements.h"
 
 namespace syzygy::migration {
 
-Sql<void> GuardedTarget::run_settings(const PlannedStep& step, std::size_t end) {
+Sql<void> GuardedTarget::submit_settings(const PlannedStep& step, std::size_t end, const RunOptions& waits) {
   for (std::size_t i = 0; i < end; ++i) {
-    if (!is_setting(step, i)) continue;
-    if (auto done = db_->run(step.statements[i].text, {}); !done) return done;
+    if (!is_setting(step, i) || sets_transaction(step, i)) continue;
+    if (auto done = db_->submit({step.statements[i].text, i}, waits); !done) return done;
   }
   return {};
 }
 
-GuardedTarget::Ended GuardedTarget::run_on_behalf(const StatementContext& context,
+GuardedTarget::Ended GuardedTarget::run_on_behalf(const Context& context, std::size_t index,
                                                   const std::vector<std::string>& statements, Left left) {
-  Waiting waiting(options_, table_locks(read_meaning(Dialect::kPostgres, statements.back())));
+  const PlannedStep& step = context.step;
+  LockRequest request{.wanted = {}, .settings = lock_request(step, 0, index).settings};
+  for (TableLock& lock : table_locks(read_meaning(Dialect::kPostgres, statements.back()))) {
+    request.wanted.push_back({std::move(lock), index, request.settings.size()});
+  }
+  Waiting waiting(options_, std::move(request));
   waiting.reconnects = !break_glass_;
-  const std::string what = one_shown_line(statements.back());
-  const Body body = [&](int) -> std::expected<Ended, Refused> {
-    auto changed = check_history(context.step.step);
-    if (!changed) return std::unexpected(Refused{changed.error(), std::nullopt, "the history"});
-    if (changed->has_value()) return std::move(*changed);
-    if (holds_others_up(waiting.locks)) waiting.limit = waiting.wait;
-    auto done = db_->limit_lock_wait(waiting.limit);
-    if (done) done = db_->execute("set local client_min_messages = warning");
-    if (done) done = run_settings(context.step, context.index);
-    Driver::RunOptions waits = waits_of(what, context.progress, context.stop);
-    look_beside(waits, what, GivesWay::kNever, context.progress);
+  const Body body = [&](const RunOptions& waits) {
+    auto done = require_pending(context);
+    if (done) done = pin_server();
+    if (done) done = db_->write({"set local client_min_messages = warning"});
+    if (done) done = submit_settings(step, index, waits);
+    for (std::size_t i = 0; i < index; ++i) waiting.attempt.own_limit |= sets_lock_timeout(step, i);
+    if (done) done = take_locks(waiting, step, index);
     for (const std::string& statement : statements) {
-      if (done) done = db_->run(statement, waits);
+      if (done) done = db_->submit({statement, index}, waits);
     }
-    if (done) done = db_->reset_session();
-    if (!done) return std::unexpected(Refused{done.error(), context.index, ""});
-    return Ended{};
+    return done ? db_->reset_session() : done;
   };
-  return in_transaction(context.run, context.step, Guard::kClaim, left,
-                        {"target_batch_before_commit", "target_batch_after_commit"}, context.progress, context.stop,
-                        body, &waiting);
+  return in_transaction(context,
+                        {.points = {"target_batch_before_commit", "target_batch_after_commit"},
+                         .left = left,
+                         .waiting = &waiting,
+                         .statement = index,
+                         .what = one_shown_line(statements.back())},
+                        body);
 }
 
-GuardedTarget::Ended GuardedTarget::validate(const StatementContext& context, const Validation& validation) {
-  if (auto ended = run_on_behalf(context, {validation.drop(), validation.add()}, Left::kNothing)) return ended;
-  Ended ended = run_on_behalf(context, {validation.validate()}, Left::kGoesOn);
+GuardedTarget::Ended GuardedTarget::validate(const Context& context, std::size_t index, const Validation& validation) {
+  if (auto ended = run_on_behalf(context, index, {validation.drop(), validation.add()}, Left::kNothing)) return ended;
+  Ended ended = run_on_behalf(context, index, {validation.validate()}, Left::kGoesOn);
   auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
   const std::string remains =
       "Until the migration is rerun, a temporary constraint rejects updates of the rows that "
@@ -58,7 +62,7 @@ GuardedTarget::Ended GuardedTarget::validate(const StatementContext& context, co
   }
   if (failed == nullptr) return ended;
 
-  failed->nothing_left = !run_on_behalf(context, {validation.drop()}, Left::kGoesOn);
+  failed->nothing_left = !run_on_behalf(context, index, {validation.drop()}, Left::kGoesOn);
   failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->words;
   // Class 22 is a value that does not convert, class 23 a row that violates the constraint.
   const bool about_rows = failed->sql_state.starts_with("22") || failed->sql_state.starts_with("23");
@@ -69,11 +73,10 @@ GuardedTarget::Ended GuardedTarget::validate(const StatementContext& context, co
   return ended;
 }
 
-ApplyResult GuardedTarget::apply_validation(const StatementContext& context, const Validation& validation,
-                                            const ApplyOptions& options) {
+ApplyResult GuardedTarget::apply_validation(const Context& context, std::size_t index, const Validation& validation) {
   const auto started = Steady::now();
-  if (auto ended = validate(context, validation)) return std::move(*ended);
-  return record_applied(context.run, context.step, options, since(started), context.progress);
+  if (auto ended = validate(context, index, validation)) return std::move(*ended);
+  return record_applied(context, Guard::kClaim, Left::kGoesOn, since(started));
 }
 
 }  // namespace syzygy::migration

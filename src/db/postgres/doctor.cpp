@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/name.h"
 #include "db/postgres/advice.h"
 
 namespace syzygy::migration {
@@ -28,6 +29,7 @@ class Look {
       found("pooler", true, "none: this is a direct connection");
     }
     at_standby();
+    at_replication();
     at_ours();
     at_schemas();
     at_role();
@@ -55,9 +57,38 @@ class Look {
     }
   }
 
+  void at_replication() {
+    const auto standbys = db_.query(
+        "select coalesce(nullif(application_name, ''), 'unnamed') || coalesce(' (' || sync_state || ')', '') "
+        "from pg_catalog.pg_stat_replication r where not exists (select from pg_catalog.pg_replication_slots "
+        "where active_pid = r.pid and slot_type = 'logical') order by 1");
+    if (standbys && !standbys->empty()) {
+      found("standbys", true,
+            listed(*standbys) +
+                ". A query on a standby can delay a schema change there and block other queries; pass --replica URL to "
+                "migrate for each standby that serves queries");
+    }
+    const auto publications = db_.query(
+        "select pubname || case when puballtables then ' (all tables)' else '' end from pg_catalog.pg_publication "
+        "order by 1");
+    if (publications && !publications->empty()) {
+      found("publications", true,
+            listed(*publications) +
+                ". Logical replication does not copy schema changes: add a column on each subscriber first. A "
+                "subscriber to all tables also needs those in the schema " +
+                schema_);
+    }
+  }
+
+  static std::string listed(const Rows& rows) {
+    std::string list;
+    for (const Row& row : rows) list += (list.empty() ? "" : ", ") + printable(row[0], 100);
+    return list;
+  }
+
   void at_ours() {
     auto rows = db_.query("select current_user, pg_catalog.current_database()");
-    auto ours = db_.find_ours();
+    auto ours = db_.find_ours(true);
     auto missing = missing_on_ours(db_, schema_);
     if (!rows || !ours || !missing) {
       return found("rights on the fence", false, !rows ? rows.error().words : "they cannot be looked at");

@@ -32,8 +32,11 @@ constexpr std::string_view kTablesAtWork =
 
 // The statements of a script are one transaction, with which these limits end.
 std::optional<std::int64_t> number_in_passing(PostgresSession& session, const std::string& query) {
-  const auto rows = session.script("set local lock_timeout = 1; set local statement_timeout = " +
-                                   std::to_string(kEstimateMax.count()) + "; " + query);
+  Replies replies;
+  const auto done = session.script("set local lock_timeout = 1; set local statement_timeout = " +
+                                       std::to_string(kEstimateMax.count()) + "; " + query,
+                                   replies, nullptr);
+  const Sql<Rows> rows = done ? Sql<Rows>(std::move(replies.rows.back())) : std::unexpected(done.error());
   if (!rows || rows->empty()) return std::nullopt;
   return std::atoll(rows->front()[0].c_str());
 }

@@ -1,9 +1,15 @@
 #include "db/postgres/locks.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <string_view>
 
 #include "base/name.h"
+#include "db/postgres/transactions.h"
 #include "db/quote.h"
 
 namespace syzygy::migration {
@@ -78,7 +84,120 @@ std::string_view word(TableLock::Partners partners) {
   return "none";
 }
 
-std::string_view truth_of(bool value) { return value ? "true" : "false"; }
+// Defines `found`: the existing tables that the locks apply to, with their partitions and the tables at the other end
+// of foreign keys. An index stands for its table. `depth` orders parents before partitions.
+constexpr std::string_view kFound = R"(with recursive wanted as (
+  select coalesce(i.indrelid, r.oid) as oid, w.*
+  from (values {}) w (n, name, mode, partners, part, partitions, default_one, certain, certain_below, certain_partners)
+  cross join lateral (select pg_catalog.to_regclass(w.name)::pg_catalog.oid as oid) r
+  left join pg_catalog.pg_index i on i.indexrelid = r.oid where r.oid is not null),
+tree (n, oid, mode, partitions, certain, certain_below, depth) as (
+  (select n, oid, mode, partitions, certain, certain_below, 0 from wanted
+  union all select n, case when c.conrelid = w.oid then c.confrelid else c.conrelid end, mode, true, certain_partners, false, 1
+  from wanted w join pg_catalog.pg_constraint c on c.contype = 'f' and case partners
+    when 'all' then w.oid in (c.conrelid, c.confrelid)
+    when 'constraint' then w.oid = c.conrelid and c.conname = part
+    when 'column' then exists (select from pg_catalog.pg_attribute a where a.attrelid = w.oid and a.attname = part
+      and ((w.oid = c.conrelid and a.attnum = any (c.conkey)) or (w.oid = c.confrelid and a.attnum = any (c.confkey))))
+    else false end
+  union all select n, p.partdefid, {}, true, false, false, 1
+  from wanted w join pg_catalog.pg_partitioned_table p on p.partrelid = w.oid and p.partdefid <> 0 where default_one)
+  union select n, h.inhrelid, mode, true, certain_below and c.relispartition, certain_below, depth + 1
+  from tree t join pg_catalog.pg_inherits h on h.inhparent = t.oid join pg_catalog.pg_class c on c.oid = h.inhrelid
+  where partitions),
+found as (
+  select n, t.oid, pg_catalog.max(mode) as mode, pg_catalog.bool_or(certain and c.relkind in ('r', 'p')) as certain,
+    pg_catalog.min(depth) as depth
+  from tree t join pg_catalog.pg_class c on c.oid = t.oid group by n, t.oid)
+)";
+
+constexpr std::string_view kHolders = R"(
+select l.virtualtransaction, coalesce(l.pid, 0), coalesce(a.application_name, ''), coalesce(a.state, ''),
+  coalesce(extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, p.prepared))::bigint::text, ''),
+  w.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), coalesce(a.backend_type = 'autovacuum worker', false),
+  coalesce(a.query like '%(to prevent wraparound)%', false)
+from found w join (values {}) m (mode, conflicts) using (mode)
+join pg_catalog.pg_locks l on l.relation = w.oid and l.mode = any (m.conflicts) and l.locktype = 'relation' and l.granted
+  and l.pid is distinct from pg_catalog.pg_backend_pid()
+  and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database())
+left join pg_catalog.pg_stat_activity a on a.pid = l.pid
+left join lateral (select x.* from pg_catalog.pg_locks t join pg_catalog.pg_prepared_xacts x on x.transaction = t.transactionid
+  where l.pid is null and t.pid is null and t.locktype = 'transactionid' and t.virtualtransaction = l.virtualtransaction) p on true
+order by coalesce(a.xact_start, p.prepared), l.virtualtransaction)";
+
+// Times are in milliseconds, and two settings carry the state from one block to the next.
+//
+// A waiting session checks for a deadlock once, after deadlock_timeout, and is aborted if it finds one. So while this
+// transaction holds a lock, it waits for another only until half of that time after `clear`, the last moment at which
+// no session waited for it.
+//
+// A table that this role may not LOCK, or that an earlier statement has dropped, is left to the statement.
+constexpr std::string_view kAcquire = R"(declare
+  own text := pg_catalog.current_setting('lock_timeout');
+  budget float8 := {budget};
+  spent float8 := coalesce(nullif(pg_catalog.current_setting('syzygy.lock_spent', true), ''), '0');
+  clear float8 := coalesce(nullif(pg_catalog.current_setting('syzygy.lock_clear', true), '')::float8,
+                           extract(epoch from pg_catalog.now()) * 1000);
+  safe float8 := extract(epoch from pg_catalog.current_setting('deadlock_timeout')::interval) * 500;
+  holds boolean := {holds};
+  asked float8;
+  allowed float8;
+  relation pg_catalog.oid;
+begin
+  foreach relation in array '{{{tables}}}'::pg_catalog.oid[] loop
+    continue when not exists (select from pg_catalog.pg_class where oid = relation
+      and pg_catalog.has_table_privilege(oid, 'update, delete, truncate') and pg_catalog.has_schema_privilege(relnamespace, 'usage'));
+    asked := extract(epoch from pg_catalog.clock_timestamp()) * 1000;
+    if not holds then
+      clear := asked;
+    elsif asked - clear > safe / 2 then
+      if not exists (select from pg_catalog.pg_locks
+                     where not granted and pg_catalog.pg_backend_pid() = any (pg_catalog.pg_blocking_pids(pid))) then
+        clear := asked;
+      end if;
+    end if;
+    allowed := least(budget - spent, case when holds then clear + safe - asked end);
+    perform pg_catalog.set_config('lock_timeout', greatest(1, allowed)::int::text, true);
+    execute pg_catalog.format('lock table only %s in {mode} mode %s', relation::pg_catalog.regclass,
+                              case when allowed < 1 then 'nowait' end);
+    spent := spent + pg_catalog.floor(extract(epoch from pg_catalog.clock_timestamp()) * 1000 - asked);
+    holds := true;
+  end loop;
+  perform pg_catalog.set_config('lock_timeout', own, true), pg_catalog.set_config('syzygy.lock_spent', spent::text, true),
+    pg_catalog.set_config('syzygy.lock_clear', clear::bigint::text, true);
+end)";
+
+std::string holders_in_found() {
+  std::vector<std::string> modes;
+  for (const LockMode mode : kAllModes) {
+    modes.push_back(fmt::format("({}, '{{{}}}'::text[])", static_cast<int>(mode), conflicting(mode)));
+  }
+  return fmt::format(kHolders, fmt::join(modes, ", "));
+}
+
+void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
+  std::set<std::string> seen;
+  for (const LockHolder& holder : holders) seen.insert(holder.transaction);
+  for (const Row& row : rows) {
+    if (!seen.insert(row[0]).second) continue;
+    LockHolder holder;
+    holder.transaction = row[0];
+    holder.table = printable(row[5], 130);
+    const bool autovacuum = row[7] == "t";
+    holder.gives_way = autovacuum && row[8] != "t";
+    if (row[1] == "0") {
+      holder.blocker.session = "the prepared transaction " + printable(row[6], 200) +
+                               (row[4].empty() ? "" : " (for " + row[4] + " s)") +
+                               ", which stays until somebody says COMMIT PREPARED or ROLLBACK PREPARED,";
+    } else if (autovacuum) {
+      holder.blocker =
+          postgres_blocker({row[1], "autovacuum", holder.gives_way ? "" : "to prevent wraparound", row[4]});
+    } else {
+      holder.blocker = postgres_blocker({row[1], row[2], row[3], row[4]});
+    }
+    holders.push_back(std::move(holder));
+  }
+}
 
 }  // namespace
 
@@ -99,91 +218,107 @@ Blocker postgres_blocker(const Row& row) {
   return blocker;
 }
 
-Sql<std::vector<FoundLock>> find_postgres_locks(Driver& db, const std::vector<TableLock>& locks) {
-  std::string wanted;
-  for (const TableLock& lock : locks) {
-    wanted.append(wanted.empty() ? "(" : ", (").append(quoted_literal(lock.table)).append("::text, ");
-    wanted.append(std::to_string(static_cast<int>(lock.mode))).append(", ").append(quoted_literal(word(lock.partners)));
-    wanted.append("::text, ")
-        .append(quoted_literal(lock.part))
-        .append("::text, ")
-        .append(truth_of(lock.with_partitions));
-    wanted.append(", ").append(truth_of(lock.with_default_one)).append(")");
+Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
+  std::vector<Query> queries;
+  std::vector<std::size_t> found_at;  // in `queries`; the holders follow each
+  std::size_t settings = 0;
+  for (std::size_t n = 0; n < request.wanted.size();) {
+    for (; settings < request.wanted[n].settings; ++settings) queries.push_back({request.settings[settings]});
+    std::vector<std::string> values;
+    for (; n < request.wanted.size() && request.wanted[n].settings == settings; ++n) {
+      const TableLock& lock = request.wanted[n].lock;
+      values.push_back(fmt::format("({}, {}::text, {}, '{}'::text, {}::text, {}, {}, {}, {}, {})", n,
+                                   quoted_literal(lock.table), static_cast<int>(lock.mode), word(lock.partners),
+                                   quoted_literal(lock.part), lock.with_partitions, lock.with_default_one,
+                                   lock.certain.table, lock.certain.partitions, lock.certain.partners));
+    }
+    const std::string found =
+        fmt::format(kFound, fmt::join(values, ", "), static_cast<int>(LockMode::kAccessExclusive));
+    found_at.push_back(queries.size());
+    queries.push_back({found + "select n, oid, mode, certain from found order by n, depth, oid"});
+    queries.push_back({found + holders_in_found()});
   }
-  if (wanted.empty()) return std::vector<FoundLock>{};
-  auto rows = db.query(
-      "with recursive wanted as (select coalesce(i.indrelid, r.oid) as oid, w.* from (values " + wanted +
-      ") w (name, mode, partners, part, partitions, default_one) "
-      "cross join lateral (select pg_catalog.to_regclass(w.name)::pg_catalog.oid as oid) r "
-      "left join pg_catalog.pg_index i on i.indexrelid = r.oid where r.oid is not null), "
-      "found (oid, mode, partitions) as (select oid, mode, partitions from wanted "
-      "union all select case when c.conrelid = w.oid then c.confrelid else c.conrelid end, w.mode, true from wanted w "
-      "join pg_catalog.pg_constraint c on c.contype = 'f' and case w.partners "
-      "when 'all' then w.oid in (c.conrelid, c.confrelid) "
-      "when 'constraint' then w.oid = c.conrelid and c.conname = w.part "
-      "when 'column' then exists (select from pg_catalog.pg_attribute a where a.attrelid = w.oid and a.attname = "
-      "w.part "
-      "and ((w.oid = c.conrelid and a.attnum = any (c.conkey)) or (w.oid = c.confrelid and a.attnum = any "
-      "(c.confkey)))) "
-      "else false end "
-      "union all select p.partdefid, " +
-      std::to_string(static_cast<int>(LockMode::kAccessExclusive)) +
-      ", true from wanted w join pg_catalog.pg_partitioned_table p on p.partrelid = w.oid and p.partdefid <> 0 "
-      "where w.default_one), "
-      "every (oid, mode, partitions) as (select * from found union "
-      "select h.inhrelid, e.mode, true from every e join pg_catalog.pg_inherits h on h.inhparent = e.oid "
-      "where e.partitions) select oid, pg_catalog.max(mode) from every group by oid");
-  if (!rows) return std::unexpected(rows.error());
-  std::vector<FoundLock> found;
-  found.reserve(rows->size());
-  for (const Row& row : *rows) found.push_back({row[0], static_cast<LockMode>(std::atoi(row[1].c_str()))});
-  return found;
+  queries.push_back({"rollback"});  // undoes the settings
+
+  auto begun = db_.begin_read();
+  if (begun) begun = db_.write({"set local jit = off"});  // the planner overestimates a recursive query
+  const auto all = begun ? db_.query_all(queries) : std::unexpected(begun.error());
+  if (!all) {
+    db_.rollback();
+    return std::unexpected(all.error());
+  }
+  LockSurvey survey;
+  for (const std::size_t at : found_at) {
+    for (const Row& row : (*all)[at]) {
+      survey.found.push_back({std::strtoull(row[0].c_str(), nullptr, 10), row[1],
+                              static_cast<LockMode>(std::atoi(row[2].c_str())), row[3] == "t"});
+    }
+    append_holders((*all)[at + 1], survey.holders);
+  }
+  return survey;
 }
 
-Sql<std::vector<LockHolder>> postgres_holders(Driver& db, const std::vector<FoundLock>& locks) {
-  std::string wanted;
-  for (const FoundLock& lock : locks) {
-    wanted.append(wanted.empty() ? "(" : ", (").append(lock.table).append("::pg_catalog.oid, '{");
-    wanted.append(conflicting(lock.mode)).append("}'::text[])");
-  }
-  if (wanted.empty()) return std::vector<LockHolder>{};
-  auto rows = db.query(
-      "select l.virtualtransaction, coalesce(l.pid, 0), coalesce(a.application_name, ''), coalesce(a.state, ''), "
-      "coalesce(extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, p.prepared))::bigint::text, "
-      "''), "
-      "w.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), coalesce(a.backend_type = 'autovacuum worker', false), "
-      "coalesce(a.query like '%(to prevent wraparound)%', false) from (values " +
-      wanted +
-      ") w (oid, modes) join pg_catalog.pg_locks l on l.relation = w.oid and l.mode = any (w.modes) "
-      "and l.locktype = 'relation' and l.granted and l.pid is distinct from pg_catalog.pg_backend_pid() "
-      "and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()) "
-      "left join pg_catalog.pg_stat_activity a on a.pid = l.pid "
-      "left join lateral (select x.* from pg_catalog.pg_locks t join pg_catalog.pg_prepared_xacts x "
-      "on x.transaction = t.transactionid where l.pid is null and t.pid is null and t.locktype = 'transactionid' "
-      "and t.virtualtransaction = l.virtualtransaction) p on true "
-      "order by coalesce(a.xact_start, p.prepared), l.virtualtransaction");
-  if (!rows) return std::unexpected(rows.error());
+Sql<std::vector<LockHolder>> PostgresLocks::holders(const std::vector<FoundLock>& locks) {
   std::vector<LockHolder> holders;
-  for (const Row& row : *rows) {
-    if (!holders.empty() && holders.back().transaction == row[0]) continue;
-    LockHolder holder;
-    holder.transaction = row[0];
-    holder.table = printable(row[5], 130);
-    const bool autovacuum = row[7] == "t";
-    holder.gives_way = autovacuum && row[8] != "t";
-    if (row[1] == "0") {
-      holder.blocker.session = "the prepared transaction " + printable(row[6], 200) +
-                               (row[4].empty() ? "" : " (for " + row[4] + " s)") +
-                               ", which stays until somebody says COMMIT PREPARED or ROLLBACK PREPARED,";
-    } else if (autovacuum) {
-      holder.blocker =
-          postgres_blocker({row[1], "autovacuum", holder.gives_way ? "" : "to prevent wraparound", row[4]});
-    } else {
-      holder.blocker = postgres_blocker({row[1], row[2], row[3], row[4]});
-    }
-    holders.push_back(std::move(holder));
+  if (locks.empty()) return holders;
+  std::vector<std::string> values;
+  for (const FoundLock& lock : locks) {
+    values.push_back(fmt::format("({}::pg_catalog.oid, {})", lock.table, static_cast<int>(lock.mode)));
   }
+  const auto rows =
+      db_.query(fmt::format("with found (oid, mode) as (values {}) {}", fmt::join(values, ", "), holders_in_found()));
+  if (!rows) return std::unexpected(rows.error());
+  append_holders(*rows, holders);
   return holders;
+}
+
+Sql<std::optional<Blocker>> PostgresLocks::holder_of(const Meaning& meaning) {
+  std::string names;
+  for (const Action& action : meaning.actions) {
+    for (const ObjectName* object : {&action.object, &action.on}) {
+      if (!object->name.empty()) names += (names.empty() ? "" : "\n") + quoted_name(*object);
+    }
+  }
+  if (names.empty()) return std::nullopt;
+  auto rows = db_.query(
+      "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
+      "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
+      "from pg_catalog.pg_locks l join pg_catalog.pg_stat_activity a on a.pid = l.pid "
+      "where l.locktype = 'relation' and l.granted and l.pid <> pg_catalog.pg_backend_pid() and l.relation in "
+      "(select pg_catalog.to_regclass(name) from pg_catalog.unnest(pg_catalog.string_to_array($1, E'\\n')) name) "
+      "order by a.xact_start limit 1",
+      {names});
+  if (!rows) return std::unexpected(rows.error());
+  if (rows->empty()) return std::nullopt;
+  return postgres_blocker(rows->front());
+}
+
+void PostgresLocks::end_autovacuum(int pid) {
+  // If it has ended meanwhile, the pid may belong to another session.
+  static_cast<void>(
+      db_.query("select pg_catalog.pg_cancel_backend(pid) from pg_catalog.pg_stat_activity where pid = $1::int "
+                "and backend_type = 'autovacuum worker'",
+                {std::to_string(pid)}));
+}
+
+Sql<void> PostgresLocks::acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) {
+  if (tables.empty()) return {};
+  std::vector<std::string> oids;
+  for (const FoundLock& found : tables) oids.push_back(found.table);
+  const std::string total =
+      budget.wait.count() == 0
+          ? "coalesce(nullif(extract(epoch from own::interval) * 1000, 0), 2147483647)"
+          : fmt::format(
+                "case when pg_catalog.clock_timestamp() - pg_catalog.now() < interval '{1} ms' then {0} else {1} end",
+                budget.wait.count(), budget.after_work.count());
+  return db_.defer(as_do(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
+                                     fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
+                                     fmt::arg("mode", to_string(tables.front().mode)))),
+                   origin);
+}
+
+Sql<void> PostgresLocks::limit_lock_wait(Duration max) {
+  return db_.defer("set local lock_timeout = " + std::to_string(max.count()), {Origin::Part::kBegin});
 }
 
 }  // namespace syzygy::migration

@@ -1,14 +1,14 @@
-// locks.h - who holds what a statement is about to lock, as pg_locks has it.
-//
-// Each call is one query of its own: it leaves no transaction, no snapshot and no lock behind.
+// locks.h - PostgreSQL's table locks: who holds them, as pg_locks has it, and how to take them within a budget.
 #pragma once
 
 #include <string_view>
 #include <vector>
 
-#include "db/driver.h"
+#include "db/capabilities.h"
 
 namespace syzygy::migration {
+
+class PostgresTransactions;
 
 // For people, from a row that begins with pid, application_name, state, seconds since the transaction began.
 Blocker postgres_blocker(const Row& row);
@@ -16,10 +16,19 @@ Blocker postgres_blocker(const Row& row);
 // Modes as pg_locks names them.
 bool conflict_in_pg_locks(std::string_view one, std::string_view other);
 
-// The tables of `locks` that are there, with their partitions and the tables at the other end of foreign keys.
-Sql<std::vector<FoundLock>> find_postgres_locks(Driver& db, const std::vector<TableLock>& locks);
+class PostgresLocks final : public TableLocking {
+ public:
+  explicit PostgresLocks(PostgresTransactions& db) : db_(db) {}
 
-// The transactions that hold what conflicts with one of them, the oldest first; each once.
-Sql<std::vector<LockHolder>> postgres_holders(Driver& db, const std::vector<FoundLock>& locks);
+  Sql<LockSurvey> survey(const LockRequest& request) override;
+  Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) override;
+  Sql<std::optional<Blocker>> holder_of(const Meaning& meaning) override;
+  void end_autovacuum(int pid) override;
+  Sql<void> acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) override;
+  Sql<void> limit_lock_wait(Duration max) override;
+
+ private:
+  PostgresTransactions& db_;
+};
 
 }  // namespace syzygy::migration

@@ -53,18 +53,21 @@ std::string said_by(const PGresult* result) {
   return words;
 }
 
-Rows rows_of(const PGresult* result) {
-  Rows rows;
-  rows.reserve(static_cast<std::size_t>(PQntuples(result)));
+void append_rows(const PGresult* result, Rows& rows) {
   for (int i = 0; i < PQntuples(result); ++i) {
-    Row row;
+    Row& row = rows.emplace_back();
     row.reserve(static_cast<std::size_t>(PQnfields(result)));
     for (int j = 0; j < PQnfields(result); ++j) {
       row.emplace_back(PQgetvalue(result, i, j), static_cast<std::size_t>(PQgetlength(result, i, j)));
     }
-    rows.push_back(std::move(row));
   }
-  return rows;
+}
+
+SqlError::Kind kind_of(std::string_view state) {
+  if (state == "55P03" || state == "40P01" || state == "40001") return SqlError::Kind::kLockTimeout;
+  if (state == "42501") return SqlError::Kind::kRights;
+  if (state == "25006") return SqlError::Kind::kReadOnly;
+  return state == kStateUnmet ? SqlError::Kind::kUnmet : SqlError::Kind::kRefused;
 }
 
 // Asks the server to stop what runs. PQcancel makes a connection of its own and waits for the server's end of it: where
@@ -136,61 +139,87 @@ class PostgresSession::Probe {
   Duration max_;
 };
 
-// How long one exchange may go on, and what is told of it meanwhile.
+// Decides how long one exchange may continue, and reports on it meanwhile.
 class PostgresSession::Patience {
  public:
-  Patience(PostgresSession& session, const Driver::RunOptions* options)
-      : session_(session), options_(options), tell_at_(session.limits_.tell_after) {}
+  Patience(PostgresSession& session, const LongWait* wait)
+      : session_(session), wait_(wait), tell_at_(session.limits_.tell_after) {}
 
-  // Why it is over; "" while it is not.
+  // Why the session is lost; "" while it is not.
   std::string look() {
     const PostgresLimits& limits = session_.limits_;
     const Duration silent = since(heard_);
-    if (limits.quit.stop_requested()) {
-      if (!quit_) quit_ = Steady::now();
-      if (options_ == nullptr && since(std::max(*quit_, heard_)) > limits.quit_max) return no_answer(silent);
+    if (limits.quit.stop_requested() && !quit_) quit_ = Steady::now();
+    if (wait_ == nullptr) {
+      const bool quits = quit_ && since(std::max(*quit_, heard_)) > limits.quit_max;
+      return quits || silent > limits.answer_max ? no_answer(silent) : "";
     }
-    if (options_ == nullptr) return silent > limits.answer_max ? no_answer(silent) : "";
-    if (options_->on_turn && !session_.gives_way_) session_.gives_way_ = options_->on_turn();
-    if (options_->stop.stop_requested() || session_.gives_way_) {
+    const auto verdict = wait_->on_turn ? wait_->on_turn(silent) : LongWait::Verdict::kUnknown;
+    if (verdict == LongWait::Verdict::kLost) {
+      return "the server is not running the statement, and nothing has arrived on its connection for " +
+             seconds(silent);
+    }
+    if (verdict == LongWait::Verdict::kRunning) unreachable_.reset();
+    if (verdict == LongWait::Verdict::kGiveWay) session_.gives_way_ = true;
+
+    const bool abandons = wait_->abandon_after.has_value();
+    if (wait_->options.stop.stop_requested() || (abandons ? quit_.has_value() : session_.gives_way_)) {
       if (!stopped_) stopped_ = Steady::now();
-      cancellation_.ask(session_.connection_.get());
-      if (since(*stopped_) > limits.stop_max) {
-        return "the server was asked to stop the statement, and has not answered for " + seconds(limits.stop_max);
-      }
-      return "";
+      if (!abandons) cancellation_.ask(session_.connection_.get());
+      if (since(*stopped_) <= limits.stop_max) return "";
+      if (abandons) return not_confirmed();
+      return "the server was asked to stop the statement, and has not answered for " + seconds(limits.stop_max);
     }
-    if (options_->on_waiting && since(began_) > tell_at_) tell();
-    return "";
+    if (abandons && since(began_) > *wait_->abandon_after) return not_confirmed();
+    if (since(began_) > tell_at_) probe();
+    return unreachable_ && since(*unreachable_) > limits.unreachable_max ? no_answer(silent) : "";
   }
-  void heard() { heard_ = Steady::now(); }
+  void heard() {
+    heard_ = Steady::now();
+    unreachable_.reset();
+  }
 
  private:
   static std::string seconds(Duration time) { return std::to_string((time.count() + 500) / 1'000) + " s"; }
   static std::string no_answer(Duration silent) {
     return "the server has not answered for " + seconds(silent) + " (it is frozen, overloaded or cut off)";
   }
-  void tell() {
-    if (!probe_) {
-      probe_.emplace(session_.conninfo_, std::min(kProbeMax, session_.limits_.tell_after));
-    }
+  [[nodiscard]] std::string not_confirmed() const {
+    return "the server has not confirmed the commit for " + seconds(since(began_)) + "; check its synchronous standbys";
+  }
+  void probe() {
+    const Duration tell_after = session_.limits_.tell_after;
+    if (!probe_) probe_.emplace(session_.conninfo_, std::min(kProbeMax, tell_after));
     const auto answers = probe_->answers();
     if (!answers) return;
     probe_.reset();
+    if (*answers) {
+      unreachable_.reset();
+    } else if (!unreachable_) {
+      unreachable_ = Steady::now();
+    }
     const Duration waited = since(began_);
-    options_->on_waiting(waited, *answers);
-    tell_at_ = waited + std::min(waited, kTellEveryMax);
+    if (wait_->options.on_waiting) wait_->options.on_waiting(waited, *answers);
+    tell_at_ = waited + (*answers ? std::min(waited, kTellEveryMax) : tell_after);
   }
 
   PostgresSession& session_;
-  const Driver::RunOptions* options_;
+  const LongWait* wait_;
   Cancellation cancellation_;
   std::optional<Probe> probe_;
   Steady::time_point began_ = Steady::now();
   Steady::time_point heard_ = began_;
   std::optional<Steady::time_point> stopped_;
   std::optional<Steady::time_point> quit_;
+  std::optional<Steady::time_point> unreachable_;  // since when new connections get no answer
   Duration tell_at_;
+};
+
+struct PostgresSession::Exchange {
+  Replies& replies;
+  const LongWait* wait;
+  Rows rows = {};  // of the statement that is running
+  std::optional<SqlError> error = std::nullopt;
 };
 
 PostgresSession::PostgresSession(PostgresConnected connected, const PostgresAddress& address, PostgresLimits limits)
@@ -200,13 +229,9 @@ PostgresSession::PostgresSession(PostgresConnected connected, const PostgresAddr
       keywords_(std::move(connected.keywords)),
       secrets_(address.secrets) {
   PQsetnonblocking(connection_.get(), 1);
-  PQsetNoticeProcessor(
+  PQsetNoticeReceiver(
       connection_.get(),
-      [](void* self, const char* words) {
-        const auto& listener = static_cast<PostgresSession*>(self)->on_notice_;
-        if (listener) listener(trimmed(words));
-      },
-      this);
+      [](void* self, const PGresult* notice) { static_cast<PostgresSession*>(self)->take_notice(notice); }, this);
 }
 
 PostgresSession::~PostgresSession() = default;
@@ -218,17 +243,19 @@ PostgresAddress PostgresSession::beside(PostgresAddress address) const {
 
 int PostgresSession::server_version() const { return PQserverVersion(connection_.get()); }
 
+int PostgresSession::announced_pid() const { return PQbackendPID(connection_.get()); }
+
+bool PostgresSession::in_transaction() const { return PQtransactionStatus(connection_.get()) != PQTRANS_IDLE; }
+
+bool PostgresSession::closed() {
+  pollfd one{PQsocket(connection_.get()), POLLRDHUP, 0};
+  return lost_ || ::poll(&one, 1, 0) > 0;
+}
+
 Result<std::unique_ptr<PostgresSession>> PostgresSession::open(const PostgresAddress& address, PostgresLimits limits) {
   auto connected = connect_postgres(address, limits.quit);
   if (!connected) return std::unexpected(to_error(address, connected.error()));
-  std::unique_ptr<PostgresSession> session(new PostgresSession(std::move(*connected), address, std::move(limits)));
-  const auto about = session->script("select pg_catalog.pg_backend_pid(), pg_catalog.current_database()");
-  if (!about) return std::unexpected(to_error(address, NotConnected{about.error().words, about.error().state}));
-  session->backend_pid_ = std::atoi((*about)[0][0].c_str());
-  session->database_ = (*about)[0][1];
-  // A pooler answers the connection itself and lends its own server sessions: then the two disagree.
-  session->pooled_ = PQbackendPID(session->connection_.get()) != session->backend_pid_;
-  return session;
+  return std::unique_ptr<PostgresSession>(new PostgresSession(std::move(*connected), address, std::move(limits)));
 }
 
 SqlError PostgresSession::lost(std::string_view said) {
@@ -237,16 +264,52 @@ SqlError PostgresSession::lost(std::string_view said) {
   return {SqlError::Kind::kLost, words.empty() ? "the connection was lost" : words, "", 0};
 }
 
-void PostgresSession::take_one(PGresult* result, bool keep_rows, Sql<Rows>& last) {
-  switch (PQresultStatus(result)) {
+void PostgresSession::take_notice(const PGresult* notice) {
+  const std::string state = field(notice, PG_DIAG_SQLSTATE);
+  if (current_ == nullptr || state == kStateProgress) return;
+  if (field(notice, PG_DIAG_SEVERITY_NONLOCALIZED) == "WARNING") current_->replies.warned = true;
+  if (current_->wait == nullptr) return;
+  const RunOptions& options = current_->wait->options;
+  if (state == kStateWarning) {
+    if (options.on_warning) options.on_warning(field(notice, PG_DIAG_MESSAGE_PRIMARY));
+  } else if (options.on_notice) {
+    // libpq would quote a line by its number in the whole message.
+    const bool placed = !field(notice, PG_DIAG_STATEMENT_POSITION).empty();
+    options.on_notice(placed ? said_by(notice) : trimmed(PQresultErrorMessage(notice)));
+  }
+}
+
+void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
+  const std::string state = field(result, PG_DIAG_SQLSTATE);
+  const std::string words = PQresultErrorMessage(result);
+  // 57P01 to 57P03 and 25P03: the server ends the session. 08: the connection failed.
+  if (PQstatus(connection_.get()) == CONNECTION_BAD ||
+      starts_with_any(state, {"57P01", "57P02", "57P03", "25P03", "08"})) {
+    exchange.error = lost(words);
+    return;
+  }
+  if (exchange.error) return;  // the first one is the cause
+  exchange.error = {kind_of(state), one_line(address::without(said_by(result), secrets_)), state, line_in(words)};
+  exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
+  const std::size_t context = exchange.error->words.rfind("CONTEXT: ");
+  if (context != std::string::npos) {
+    const std::size_t end = exchange.error->words.find_last_not_of(" ;\n", context - 1);
+    exchange.replies.context = exchange.error->words.substr(end + 1);
+  }
+}
+
+void PostgresSession::take_one(PGresult* result, Exchange& exchange) {
+  Replies& replies = exchange.replies;
+  const ExecStatusType status = PQresultStatus(result);
+  switch (status) {
     case PGRES_FATAL_ERROR:
     case PGRES_BAD_RESPONSE:
     case PGRES_NONFATAL_ERROR:
-      break;
+      take_error(result, exchange);
+      return;
     case PGRES_COPY_IN:
     case PGRES_COPY_BOTH:
-      // Nothing stands behind it to be copied: the server then says that the COPY failed, and why.
-      PQputCopyEnd(connection_.get(), "a migration has no input to copy from");
+      PQputCopyEnd(connection_.get(), "a migration has no input to copy from");  // the server then fails the COPY
       return;
     case PGRES_COPY_OUT: {
       char* line = nullptr;
@@ -254,95 +317,93 @@ void PostgresSession::take_one(PGresult* result, bool keep_rows, Sql<Rows>& last
       return;
     }
     default:
-      if (keep_rows && last) last = rows_of(result);
-      return;
+      break;
   }
-  const std::string state = field(result, PG_DIAG_SQLSTATE);
-  const std::string words = PQresultErrorMessage(result);
-  // 57P01 to 57P03: the server ends the session. 08: the connection.
-  if (PQstatus(connection_.get()) == CONNECTION_BAD || starts_with_any(state, {"57P01", "57P02", "57P03", "08"})) {
-    last = std::unexpected(lost(words));
-    return;
-  }
-  if (!last) return;  // the first one is the cause
-  SqlError refused{SqlError::Kind::kRefused, one_line(address::without(said_by(result), secrets_)), state,
-                   line_in(words)};
-  if (state == "55P03" || state == "40P01") refused.kind = SqlError::Kind::kLockTimeout;
-  if (state == "42501") refused.kind = SqlError::Kind::kRights;
-  if (state == "25006") refused.kind = SqlError::Kind::kReadOnly;
-  last = std::unexpected(std::move(refused));
+  const bool keeps = replies.done >= replies.rows_from;
+  if (keeps) append_rows(result, exchange.rows);
+  if (status == PGRES_SINGLE_TUPLE) return;
+  if (keeps) replies.rows.push_back(std::exchange(exchange.rows, {}));
+  ++replies.done;
+  if (replies.on_done) replies.on_done(replies.done);
 }
 
-std::optional<Sql<Rows>> PostgresSession::take(bool keep_rows, Sql<Rows>& last) {
+bool PostgresSession::take(Exchange& exchange) {
   while (PQisBusy(connection_.get()) == 0) {
     const std::unique_ptr<PGresult, void (*)(PGresult*)> result(PQgetResult(connection_.get()), PQclear);
-    if (result == nullptr) return std::move(last);
-    take_one(result.get(), keep_rows, last);
+    if (result == nullptr) return true;
+    take_one(result.get(), exchange);
   }
-  return std::nullopt;
+  return false;
 }
 
-Sql<Rows> PostgresSession::exchange(bool sent, const Driver::RunOptions* options) {
+Sql<void> PostgresSession::receive(Exchange& exchange) {
   PGconn* connection = connection_.get();
-  if (!sent) {
-    const std::string words = PQerrorMessage(connection);
-    if (PQstatus(connection) == CONNECTION_BAD) return std::unexpected(lost(words));
-    return std::unexpected(SqlError{SqlError::Kind::kRefused, trimmed(address::without(words, secrets_)), "", 0});
-  }
-  Patience patience(*this, options);
-  Sql<Rows> last = Rows{};
+  Patience patience(*this, exchange.wait);
   for (;;) {
     const int unsent = PQflush(connection);
     if (unsent < 0) return std::unexpected(lost(PQerrorMessage(connection)));
-    if (auto finished = take(options == nullptr, last)) {
-      if (!*finished || PQstatus(connection) == CONNECTION_OK) return std::move(*finished);
+    if (take(exchange)) {
+      if (exchange.error) return std::unexpected(std::move(*exchange.error));
+      if (PQstatus(connection) == CONNECTION_OK) return {};
       return std::unexpected(lost(PQerrorMessage(connection)));
     }
     if (const std::string why = patience.look(); !why.empty()) return std::unexpected(lost(why));
     pollfd one{PQsocket(connection), static_cast<short>(POLLIN | (unsent > 0 ? POLLOUT : 0)), 0};
-    if (::poll(&one, 1, static_cast<int>(kTurn.count())) <= 0 || (one.revents & ~POLLOUT) == 0) continue;
+    if (::poll(&one, 1, static_cast<int>(kTurn.count())) <= 0) continue;
     patience.heard();
-    // What the server said before it hung up is taken first.
-    if (PQconsumeInput(connection) == 0) {
-      static_cast<void>(take(options == nullptr, last));
-      if (!last) return std::unexpected(lost(last.error().words));
-      return std::unexpected(lost(PQerrorMessage(connection)));
+    if ((one.revents & ~POLLOUT) != 0 && PQconsumeInput(connection) == 0) {
+      static_cast<void>(take(exchange));  // what the server said before it closed the connection
+      return std::unexpected(lost(exchange.error ? exchange.error->words : PQerrorMessage(connection)));
     }
   }
 }
 
-Sql<Rows> PostgresSession::script(const std::string& sql) {
+Sql<void> PostgresSession::exchange(const std::function<int()>& send, Replies& replies, const LongWait* wait) {
   if (lost_) return std::unexpected(lost("the connection was lost before"));
-  return exchange(PQsendQuery(connection_.get(), sql.c_str()) == 1, nullptr);
+  const auto began = Steady::now();
+  if (send() != 1) {
+    const std::string words = PQerrorMessage(connection_.get());
+    if (PQstatus(connection_.get()) == CONNECTION_BAD) return std::unexpected(lost(words));
+    return std::unexpected(SqlError{SqlError::Kind::kRefused, trimmed(address::without(words, secrets_)), "", 0});
+  }
+  if (wait != nullptr) PQsetSingleRowMode(connection_.get());  // a migration's SELECT may return any number of rows
+  gives_way_ = false;
+  Exchange running{replies, wait};
+  current_ = &running;
+  Sql<void> done = receive(running);
+  current_ = nullptr;
+  if (done) {
+    latency_ = std::min(latency_.value_or(Duration::max()), since(began));
+  } else if (wait != nullptr && done.error().state == "57014") {  // also the state of a statement_timeout
+    if (gives_way_) done.error().kind = SqlError::Kind::kGaveWay;
+    if (wait->options.stop.stop_requested()) done.error().kind = SqlError::Kind::kCancelled;
+  }
+  return done;
+}
+
+Sql<void> PostgresSession::script(const std::string& sql, Replies& replies, const LongWait* wait) {
+  return exchange([&] { return PQsendQuery(connection_.get(), sql.c_str()); }, replies, wait);
 }
 
 Sql<Rows> PostgresSession::one(std::string_view sql, const std::vector<std::string>& params) {
-  if (lost_) return std::unexpected(lost("the connection was lost before"));
   std::vector<const char*> values;
   values.reserve(params.size());
   for (const std::string& param : params) values.push_back(param.c_str());
-  return exchange(PQsendQueryParams(connection_.get(), std::string(sql).c_str(), static_cast<int>(values.size()),
-                                    nullptr, values.data(), nullptr, nullptr, 0) == 1,
-                  nullptr);
+  const auto send = [&] {
+    return PQsendQueryParams(connection_.get(), std::string(sql).c_str(), static_cast<int>(values.size()), nullptr,
+                             values.data(), nullptr, nullptr, 0);
+  };
+  Replies replies;
+  if (auto done = exchange(send, replies, nullptr); !done) return std::unexpected(std::move(done.error()));
+  return replies.rows.empty() ? Rows{} : std::move(replies.rows.back());
 }
 
-Sql<void> PostgresSession::run(std::string_view sql, const Driver::RunOptions& options) {
-  if (lost_) return std::unexpected(lost("the connection was lost before"));
-  on_notice_ = options.on_notice;
-  gives_way_ = false;
-  const bool sent =
-      PQsendQueryParams(connection_.get(), std::string(sql).c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0) == 1;
-  if (sent) PQsetSingleRowMode(connection_.get());  // nobody reads them: never all of them at once
-  Sql<Rows> rows = exchange(sent, &options);
-  on_notice_ = nullptr;
-  if (rows) return {};
-  // The same state stands for a statement_timeout: only a stop that was asked for is one.
-  if (rows.error().state == "57014" && options.stop.stop_requested()) {
-    rows.error().kind = SqlError::Kind::kCancelled;
-  } else if (rows.error().state == "57014" && gives_way_) {
-    rows.error().kind = SqlError::Kind::kGaveWay;
-  }
-  return std::unexpected(std::move(rows.error()));
+Sql<void> PostgresSession::run(std::string_view sql, const LongWait& wait) {
+  const auto send = [&] {
+    return PQsendQueryParams(connection_.get(), std::string(sql).c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0);
+  };
+  Replies replies{.rows_from = 1};
+  return exchange(send, replies, &wait);
 }
 
 }  // namespace syzygy::migration

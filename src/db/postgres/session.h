@@ -1,10 +1,12 @@
 // session.h - one PostgreSQL connection, on libpq itself.
 //
-// Everything is sent and awaited without blocking, so that a wait can be bounded, stopped and told: a server that is
-// frozen answers TCP for ever. A session is thrown away at the first sign of a loss, and never comes back: a new one
-// would not hold the old one's locks. Secrets are cut out of every message.
+// All I/O is non-blocking, so that each wait can be bounded, cancelled and reported: a frozen server still acknowledges
+// TCP packets. A session is unusable after the first sign of a loss, because a new one would not hold its locks.
+// Secrets are removed from every message.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -15,19 +17,48 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "db/driver.h"
+#include "db/connection.h"
 #include "db/postgres/connect.h"
 
 struct pg_result;
 
 namespace syzygy::migration {
 
+// The SQLSTATEs that Syzygy's own PL/pgSQL raises.
+inline constexpr std::string_view kStateProgress = "SY000";  // a notice, sent only to flush the server's output
+inline constexpr std::string_view kStateWarning = "SY001";   // a notice for on_warning
+inline constexpr std::string_view kStateUnmet = "SY002";     // an error of kind kUnmet
+
+// After each of these periods of silence the session is lost.
 struct PostgresLimits {
-  Duration answer_max{30'000};  // of silence where an answer is due at once; then the session is lost
-  Duration stop_max{5'000};     // of silence after the server was asked to stop a statement; likewise
-  Duration quit_max{3'000};     // of silence once `quit` is requested; likewise
-  std::stop_token quit;         // this process is to end
-  Duration tell_after{10'000};  // of silence, that `on_waiting` hears of
+  Duration answer_max{30'000};       // when an answer is due at once
+  Duration unreachable_max{30'000};  // during a long statement, while new connections get no answer either
+  Duration stop_max{5'000};          // after a request to cancel the statement
+  Duration quit_max{3'000};          // after `quit`
+  std::stop_token quit;              // the process is ending
+  Duration tell_after{10'000};       // not a limit: when on_waiting is first called
+};
+
+// How to wait for statements that may take long.
+struct LongWait {
+  enum class Verdict : std::uint8_t { kUnknown, kRunning, kGiveWay, kLost };
+
+  const RunOptions& options;
+  std::function<Verdict(Duration silent)> on_turn = {};  // called every few milliseconds
+  // Set for a COMMIT that waits for a standby: the session is abandoned after this time or on a stop, never cancelled.
+  // The server answers a cancelled wait with success.
+  std::optional<Duration> abandon_after = std::nullopt;
+};
+
+// The replies to one message. They are filled in up to the first error.
+struct Replies {
+  std::size_t rows_from = 0;                           // the rows of earlier statements are discarded
+  std::function<void(std::size_t done)> on_done = {};  // so many statements have completed
+  std::size_t done = 0;
+  std::vector<Rows> rows = {};  // of each statement from `rows_from` on
+  std::size_t position = 0;     // of the error, in characters of the message from 1; 0: none
+  std::string context = {};     // of the error: the end of its message that names the calling functions
+  bool warned = false;          // the server sent a WARNING
 };
 
 class PostgresSession {
@@ -38,30 +69,36 @@ class PostgresSession {
   PostgresSession(const PostgresSession&) = delete;
   PostgresSession& operator=(const PostgresSession&) = delete;
 
-  // Several statements at once, without parameters: the simple protocol. Gives the rows of the last.
-  Sql<Rows> script(const std::string& sql);
-  // Exactly one statement: the server refuses a second one.
+  // Any number of statements in one message. If `wait` is null, an answer is due at once.
+  Sql<void> script(const std::string& sql, Replies& replies, const LongWait* wait);
+  // Exactly one statement: the server rejects a second.
   Sql<Rows> one(std::string_view sql, const std::vector<std::string>& params);
-  // As one(), for as long as it takes, stopped by options.stop; its rows are not kept.
-  Sql<void> run(std::string_view sql, const Driver::RunOptions& options);
+  // The same for a statement that may take long. Its rows are discarded.
+  Sql<void> run(std::string_view sql, const LongWait& wait);
 
-  [[nodiscard]] bool pooled() const { return pooled_; }
+  // Whether the server has closed this idle session. Costs no round trip.
+  [[nodiscard]] bool closed();
+  [[nodiscard]] bool in_transaction() const;
   [[nodiscard]] int server_version() const;  // 150018
-  [[nodiscard]] int backend_pid() const { return backend_pid_; }
-  [[nodiscard]] const std::string& database() const { return database_; }
-  // Of `address`, the server that this session is with.
+  // The process ID announced at login. A pooler announces one of its own.
+  [[nodiscard]] int announced_pid() const;
+  [[nodiscard]] Duration latency() const { return latency_.value_or(Duration{0}); }
+  // `address`, narrowed to the server of this session.
   [[nodiscard]] PostgresAddress beside(PostgresAddress address) const;
 
  private:
   class Patience;
   class Probe;
+  struct Exchange;
 
   PostgresSession(PostgresConnected connected, const PostgresAddress& address, PostgresLimits limits);
-  // `options` null: an answer is due at once.
-  Sql<Rows> exchange(bool sent, const Driver::RunOptions* options);
-  // Takes what has arrived. nullopt: the server has not finished.
-  std::optional<Sql<Rows>> take(bool keep_rows, Sql<Rows>& last);
-  void take_one(pg_result* result, bool keep_rows, Sql<Rows>& last);
+  Sql<void> exchange(const std::function<int()>& send, Replies& replies, const LongWait* wait);
+  Sql<void> receive(Exchange& exchange);
+  // Processes what has arrived. False: the server has not finished.
+  bool take(Exchange& exchange);
+  void take_one(pg_result* result, Exchange& exchange);
+  void take_error(const pg_result* result, Exchange& exchange);
+  void take_notice(const pg_result* notice);
   SqlError lost(std::string_view said);
 
   PostgresConnection connection_;
@@ -69,12 +106,10 @@ class PostgresSession {
   std::string conninfo_;
   address::Pairs keywords_;
   std::vector<std::string> secrets_;
-  std::string database_;
-  std::function<void(const std::string&)> on_notice_;
-  int backend_pid_ = 0;
-  bool pooled_ = false;
+  Exchange* current_ = nullptr;
+  std::optional<Duration> latency_;
   bool lost_ = false;
-  bool gives_way_ = false;  // the statement that runs was asked to end, for those behind it
+  bool gives_way_ = false;  // the running statement was cancelled for the sessions behind it
 };
 
 }  // namespace syzygy::migration

@@ -44,6 +44,13 @@ constexpr std::string_view kProgress =
     "union all select phase, false, heap_blks_scanned::float8 / nullif(heap_blks_total, 0), 0, 0, 'cluster' "
     "from pg_catalog.pg_stat_progress_cluster where pid = $1::int limit 1";
 
+// A state that this role may not see counts as running.
+constexpr std::string_view kRunningDirectly =
+    "select pid from pg_catalog.pg_stat_activity where pid = $1::int and coalesce(state, '') not like 'idle%'";
+constexpr std::string_view kRunningPooled =
+    "select pid from pg_catalog.pg_locks left join pg_catalog.pg_stat_activity using (pid) where locktype = 'advisory' "
+    "and classid = 0 and objid = $1::pg_catalog.oid and objsubid = 1 and coalesce(state, '') not like 'idle%'";
+
 class LookBeside {
  public:
   explicit LookBeside(int pid) : pid_(std::to_string(pid)), estimate_(pid) {}
@@ -128,35 +135,59 @@ std::optional<double> share_of_index(std::string_view phase, bool concurrently, 
   return concurrently ? find(kConcurrently) : find(kAtOnce);
 }
 
-PostgresWatch::PostgresWatch(const PostgresAddress& address, int pid, Duration every)
-    : thread_([this, address, pid, every](const std::stop_token& over) { work(address, pid, every, over); }) {}
+PostgresWatch::PostgresWatch(const PostgresAddress& address)
+    : thread_([this, address](const std::stop_token& over) { work(address, over); }) {}
+
+void PostgresWatch::follow(const std::optional<Subject>& subject) {
+  const std::lock_guard lock(mutex_);
+  subject_ = subject;
+  seen_.reset();
+  ++generation_;
+  changed_.notify_all();
+}
 
 std::optional<Beside> PostgresWatch::take() {
   const std::lock_guard lock(mutex_);
   return std::exchange(seen_, std::nullopt);
 }
 
-void PostgresWatch::work(const PostgresAddress& address, int pid, Duration every, const std::stop_token& over) {
-  LookBeside looks(pid);
+void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& over) {
   std::unique_ptr<PostgresSession> session;
-  while (!over.stop_requested()) {
-    if (session == nullptr) {
-      PostgresLimits limits;
-      limits.answer_max = kAnswerMax;
-      limits.quit = over;
-      limits.quit_max = Duration{0};
-      auto opened = PostgresSession::open(address, std::move(limits));
-      if (opened) session = std::move(*opened);
+  std::optional<LookBeside> looks;
+  const auto look = [&](const std::optional<Subject>& subject) -> std::expected<Beside, std::string> {
+    if (session == nullptr || session->closed()) {
+      auto opened = PostgresSession::open(address, {.answer_max = kAnswerMax, .quit_max = Duration{0}, .quit = over});
+      if (!opened) return std::unexpected(opened.error().message);
+      session = std::move(*opened);
     }
-    std::optional<Sql<Beside>> seen;
-    if (session != nullptr) seen = looks.look(*session);
-    if (seen && *seen) {
-      const std::lock_guard lock(mutex_);
-      seen_ = std::move(**seen);
-    } else {
-      session.reset();
+    Beside seen;
+    if (!subject) return seen;
+    const auto running = subject->key == 0 ? session->one(kRunningDirectly, {std::to_string(subject->pid)})
+                                           : session->one(kRunningPooled, {std::to_string(subject->key)});
+    if (!running) return std::unexpected(running.error().words);
+    seen.running = !running->empty();
+    if (!seen.running) return seen;
+    if (!looks) looks.emplace(std::atoi(running->front()[0].c_str()));
+    auto details = looks->look(*session);
+    if (!details) return std::unexpected(details.error().words);
+    return std::move(*details);
+  };
+
+  std::unique_lock lock(mutex_);
+  for (std::uint64_t generation = 0; !over.stop_requested();) {
+    if (std::exchange(generation, generation_) != generation_) looks.reset();
+    const std::optional<Subject> subject = subject_;
+    lock.unlock();
+    auto seen = look(subject);
+    lock.lock();
+    const auto changed = [&] { return generation != generation_; };
+    if (!subject) {
+      changed_.wait(lock, over, changed);
+    } else if (!changed()) {
+      seen_ = seen.value_or(Beside{});
+      if (!seen) seen_->unavailable = seen.error();
+      changed_.wait_for(lock, over, seen ? subject->every : kConnectAgain, changed);
     }
-    if (!pause(session == nullptr ? kConnectAgain : every, over)) return;
   }
 }
 

@@ -1,15 +1,17 @@
-// watch.h - a second session that looks at a statement of the first: how far it is, whom it waits for, and who
-// waits behind it.
+// watch.h - a second session that observes a statement of the first: whether it runs, how far it is, whom it waits for,
+// and who waits behind it.
 //
-// It has a thread of its own, which ends with the object, whatever the server does. Where it cannot connect, nothing is
-// seen. It holds nothing between two looks.
+// It has its own thread, which ends with the object whatever the server does, and holds nothing between two checks. It
+// connects at once and stays connected, because a short-lived password may have expired by the time it is needed.
 #pragma once
 
+#include <condition_variable>
+#include <cstdint>
 #include <mutex>
 #include <optional>
 #include <thread>
 
-#include "db/driver.h"
+#include "db/connection.h"
 #include "db/postgres/connect.h"
 #include "db/postgres/session.h"
 
@@ -17,17 +19,28 @@ namespace syzygy::migration {
 
 class PostgresWatch {
  public:
-  PostgresWatch(const PostgresAddress& address, int pid, Duration every);
+  struct Subject {
+    int pid = 0;            // of a direct connection
+    std::uint32_t key = 0;  // behind a pooler: an advisory lock that the transaction holds
+    Duration every{0};
+  };
 
-  // What was seen since the last call; nullopt: nothing new.
+  explicit PostgresWatch(const PostgresAddress& address);
+
+  // nullopt: pause.
+  void follow(const std::optional<Subject>& subject);
+  // What was seen of the current subject since the last call.
   std::optional<Beside> take();
 
  private:
-  void work(const PostgresAddress& address, int pid, Duration every, const std::stop_token& over);
+  void work(const PostgresAddress& address, const std::stop_token& over);
 
   std::mutex mutex_;
+  std::condition_variable_any changed_;
+  std::optional<Subject> subject_;
+  std::uint64_t generation_ = 0;  // of `subject_`
   std::optional<Beside> seen_;
-  std::jthread thread_;  // last: it uses what stands above
+  std::jthread thread_;  // last, because it uses the members above
 };
 
 // How much of an index build is done, from 0 to 1, by its phase as pg_stat_progress_create_index names it and the share

@@ -125,13 +125,40 @@ class SqliteDriver final : public Driver {
     connected_ = false;
   }
   [[nodiscard]] bool connected() const override { return connected_; }
-  [[nodiscard]] std::string why_no_step_lock() const override { return ""; }
 
-  Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params) override {
+  Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params = {}) override {
     if (auto open = usable(); !open) return std::unexpected(open.error());
     if (db_ == nullptr) return Rows{};
     return rows_of(sql, params, {});
   }
+  Sql<std::vector<Rows>> query_all(const std::vector<Query>& queries) override {
+    std::vector<Rows> all;
+    for (const Query& one : queries) {
+      auto rows = query(one.sql, one.params);
+      if (!rows) return std::unexpected(std::move(rows.error()));
+      all.push_back(std::move(*rows));
+    }
+    return all;
+  }
+  Sql<void> write(const Query& one) override {
+    auto rows = query(one.sql, one.params);
+    if (!rows) return std::unexpected(std::move(rows.error()));
+    return {};
+  }
+  Sql<void> write_if_exists(const std::string& table, const Query& one) override {
+    const auto exists = has_table(table);
+    if (!exists) return std::unexpected(exists.error());
+    return *exists ? write(one) : Sql<void>{};
+  }
+  Sql<void> require(const Query& condition) override {
+    const auto rows = query("select 1 where " + condition.sql, condition.params);
+    if (!rows) return std::unexpected(rows.error());
+    if (!rows->empty()) return {};
+    return std::unexpected(
+        SqlError{SqlError::Kind::kUnmet, "the fence or the history is not what the applier expected", "", 0});
+  }
+
+  [[nodiscard]] std::string took(Duration measured) const override { return std::to_string(measured.count()); }
   [[nodiscard]] std::string table(std::string_view name) const override {
     return options_.schema + "_" + std::string(name);
   }
@@ -142,7 +169,8 @@ class SqliteDriver final : public Driver {
   [[nodiscard]] std::string row_lock(bool) const override { return ""; }
 
   Sql<void> begin_read() override { return simple("begin"); }
-  Sql<void> begin_write() override {
+  Sql<void> end_read(bool) override { return commit(); }
+  Sql<void> begin_write(const std::vector<Submitted>&) override {
     if (auto open_already = usable(); !open_already) return open_already;
     if (db_ == nullptr) {
       if (auto opened = open(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE); !opened) return opened;
@@ -152,19 +180,31 @@ class SqliteDriver final : public Driver {
     }
     return simple("begin immediate");
   }
-  Sql<void> commit(const RunOptions&, bool) override {
+  Sql<void> commit() override {
     auto done = simple("commit");
     if (done) shorten_wal();
     return done;
   }
-  Sql<void> make_durable(const RunOptions&) override { return {}; }
+  // Every commit is durable.
+  Sql<void> commit_unflushed(const RunOptions&) override { return commit(); }
+  Sql<void> flush(const RunOptions&, const std::optional<Query>&) override { return {}; }
   void rollback() override {
-    if (db_ != nullptr && sqlite3_get_autocommit(db_.get()) == 0 && !simple("rollback")) disconnect();
+    if (in_transaction() && !simple("rollback")) disconnect();
   }
-  Sql<std::string> transaction_mark() override {
-    return std::string(db_ != nullptr && sqlite3_get_autocommit(db_.get()) == 0 ? "in a transaction" : "in none");
+  [[nodiscard]] bool in_transaction() const override {
+    return db_ != nullptr && sqlite3_get_autocommit(db_.get()) == 0;
   }
-  Sql<void> make_project_schemas() override { return {}; }
+
+  Sql<void> submit(const Submitted& statement, const RunOptions& options) override {
+    if (options.stop.stop_requested()) return std::unexpected(SqlError{SqlError::Kind::kCancelled, "cancelled", "", 0});
+    if (options.on_statement) options.on_statement(statement.index);
+    return run(statement.text, options);
+  }
+  Sql<void> close_step(bool) override {
+    if (in_transaction()) return {};
+    return std::unexpected(
+        SqlError{SqlError::Kind::kRefused, "no transaction is active", "", 0, Origin{Origin::Part::kStepEnd}});
+  }
   // After an outside step the connection is opened anew; an atomic one can leave temporary things only.
   Sql<void> reset_session() override {
     if (db_ == nullptr) return {};
@@ -210,10 +250,6 @@ class SqliteDriver final : public Driver {
     if (db_ != nullptr && timeout.count() > 0) wait_when_busy(db_.get(), timeout);
     return {};
   }
-  std::optional<std::uint64_t> transactions_begun() override { return 0; }  // no statement commits before its end
-  Sql<std::optional<std::string>> rest_of(const Meaning&) override { return std::nullopt; }
-  Sql<std::optional<Blocker>> index_builder(const Meaning&) override { return std::nullopt; }
-  Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning&) override { return std::vector<std::string>{}; }
 
   Sql<bool> try_step_lock(StepLock mode) override {
     if (lock_.held()) return true;
@@ -242,19 +278,16 @@ class SqliteDriver final : public Driver {
     blocker.session = "a process that is writing to " + printable(path_, 200);
     return blocker;
   }
-  Sql<std::optional<Blocker>> holder_of(const Meaning&) override { return std::nullopt; }
-  Sql<bool> terminate(int) override { return false; }
-  Sql<std::vector<FoundLock>> find_locks(const std::vector<TableLock>&) override { return std::vector<FoundLock>{}; }
-  Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>&) override { return std::vector<LockHolder>{}; }
-  bool end_autovacuum(int) override { return false; }
-  [[nodiscard]] bool locks_queue() const override { return false; }
-  Sql<void> limit_lock_wait(Duration) override { return {}; }
 
-  Sql<Found> find_ours() override {
-    auto rows = query("select 1 from sqlite_master where type = 'table' and name = $1", {table("meta")});
+  Sql<Found> find_ours(bool) override {
+    auto rows = query(
+        "select exists (select 1 from pragma_table_info($2) where name = 'target') from sqlite_master "
+        "where type = 'table' and name = $1",
+        {table("meta"), table("fence")});
     if (!rows) return std::unexpected(rows.error());
     Found found;
     found.schema = !rows->empty();
+    found.has_target = found.schema && rows->front()[0] == "1";
     return found;
   }
   Sql<bool> lock_for_prepare() override { return true; }  // BEGIN IMMEDIATE is it
@@ -271,7 +304,6 @@ class SqliteDriver final : public Driver {
     fill("{schema}", options_.schema + "_");
     return sql;
   }
-  Sql<void> create_schema() override { return {}; }
 
   Sql<bool> has_table(const std::string& table) override {
     auto rows = query("select 1 from sqlite_master where type = 'table' and '\"' || name || '\"' = $1", {table});
@@ -279,25 +311,15 @@ class SqliteDriver final : public Driver {
     return !rows->empty();
   }
   [[nodiscard]] std::string bytes(std::string_view hex) const override { return "x'" + std::string(hex) + "'"; }
-  Sql<std::vector<ForeignTable>> find_tables(const std::vector<std::string>& with_columns) override {
+  [[nodiscard]] Query tables_with(const std::vector<std::string>& columns) const override {
     std::string list;
-    for (const std::string& column : with_columns) list += (list.empty() ? "'" : ",'") + column + "'";
-    auto rows = query(
-        "select m.name, lower(c.name), lower(c.type) from sqlite_master m join pragma_table_info(m.name) c "
-        "where m.type = 'table' and substr(m.name, 1, length($1)) <> $1 and exists (select 1 from "
-        "pragma_table_info(m.name) w where lower(w.name) in (" +
+    for (const std::string& column : columns) list += (list.empty() ? "'" : ",'") + column + "'";
+    return {
+        "select '\"' || m.name || '\"', m.name, lower(c.name), lower(c.type), 't' from sqlite_master m "
+        "join pragma_table_info(m.name) c where m.type = 'table' and substr(m.name, 1, length($1)) <> $1 "
+        "and exists (select 1 from pragma_table_info(m.name) w where lower(w.name) in (" +
             list + ")) order by m.name, c.cid",
-        {options_.schema + "_"});
-    if (!rows) return std::unexpected(rows.error());
-    std::vector<ForeignTable> tables;
-    for (const Row& row : *rows) {
-      if (tables.empty() || tables.back().name != row[0]) {
-        tables.push_back({"\"" + row[0] + "\"", row[0], {}, {}, true});
-      }
-      tables.back().columns.push_back(row[1]);
-      tables.back().types.push_back(row[2]);
-    }
-    return tables;
+        {options_.schema + "_"}};
   }
 
   Sql<std::vector<Standing>> standing() override {
@@ -310,12 +332,6 @@ class SqliteDriver final : public Driver {
     for (const Row& row : *rows) things.push_back({"main", row[0], true});
     return things;
   }
-
-  void present(const std::string&, const Grant&) override {}  // nobody asks
-  [[nodiscard]] std::string ddl_guard_script(const DdlGuard&) const override { return ""; }
-  [[nodiscard]] std::string ddl_guard_removal() const override { return ""; }
-  Sql<DdlGuard> read_ddl_guard() override { return DdlGuard{}; }
-  Sql<void> execute(const std::string& statements) override { return simple(statements); }
 
   std::string advice(const SqlError& error) override {
     if (error.kind != SqlError::Kind::kReadOnly) return "";
@@ -335,13 +351,6 @@ class SqliteDriver final : public Driver {
     // One file may be seen from many machines, so another place is no sign of a copy.
     identity.place = place_of({machine(), identity.database});
     return identity;
-  }
-  std::vector<std::pair<std::string, std::string>> exec_environment(const std::string&, const Grant&,
-                                                                    std::string_view) override {
-    return {};
-  }
-  Sql<SessionsLeft> sessions_named(const std::string&) override {
-    return SessionsLeft{false, {}, "SQLite has no sessions that could be looked at"};
   }
   std::vector<Finding> diagnose() override;
 

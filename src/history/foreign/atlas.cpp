@@ -35,8 +35,9 @@ Sql<void> keep_atlas(Driver& db, const KeptStep& kept) {
   const std::string count = std::to_string(step.statements);
   return write(db, kept.table,
                "insert into {table} (version, description, type, applied, total, executed_at, execution_time, hash, "
-               "operator_version) values ($1, $2, 2, $3, $4, current_timestamp, $5, $6, 'Syzygy')",
-               {step.id.value, step.name, count, count, std::to_string(kept.took.count() * 1'000'000), step.checksum});
+               "operator_version) values ($1, $2, 2, $3, $4, current_timestamp, " +
+                   kept.took_ms + " * 1000000, $5, 'Syzygy')",
+               {step.id.value, step.name, count, count, step.checksum});
 }
 
 }  // namespace

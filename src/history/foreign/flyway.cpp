@@ -12,29 +12,24 @@ constexpr std::string_view kBaselines =
     "('BASELINE', 'SQL_BASELINE', 'JDBC_BASELINE', 'SQL_STATE_SCRIPT', 'JDBC_STATE_SCRIPT')";
 
 Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
-  auto versions = ask_list(db, history.table,
-                           "select version from {table} f where success and version is not null and type not in " +
-                               std::string(kBaselines) +
-                               " and type <> 'DELETE' and type not like 'UNDO%' and installed_rank = (select "
-                               "max(installed_rank) from {table} g where g.version = "
-                               "f.version and g.success) order by installed_rank");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
-  auto baseline = ask_list(db, history.table,
-                           "select version from {table} where success and type in " + std::string(kBaselines) +
-                               " order by installed_rank desc");
-  if (!baseline) return std::unexpected(baseline.error());
-  if (!baseline->empty()) history.baseline = baseline->front();
-  auto repeatables = ask(
+  const std::string baselines(kBaselines);
+  const auto all = ask_all(
       db, history.table,
-      "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
-      "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)");
-  if (!repeatables) return std::unexpected(repeatables.error());
-  for (const Row& row : *repeatables) history.repeatables.emplace_back(row[0], row[1]);
-  auto failed = ask_list(db, history.table, "select version from {table} where not success");
-  if (!failed) return std::unexpected(failed.error());
-  history.dirty = !failed->empty();
-  if (history.dirty) history.half_way = failed->front();
+      {"select version from {table} f where success and version is not null and type not in " + baselines +
+           " and type <> 'DELETE' and type not like 'UNDO%' and installed_rank = (select max(installed_rank) from "
+           "{table} g where g.version = f.version and g.success) order by installed_rank",
+       "select version from {table} where success and type in " + baselines + " order by installed_rank desc",
+       "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
+       "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)",
+       "select version from {table} where not success"});
+  if (!all) return std::unexpected(all.error());
+  const Rows& baseline = (*all)[1];
+  const Rows& failed = (*all)[3];
+  history.versions = first_column(all->front());
+  if (!baseline.empty()) history.baseline = baseline.front()[0];
+  for (const Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
+  history.dirty = !failed.empty();
+  if (history.dirty) history.half_way = failed.front()[0];
   return {};
 }
 
@@ -55,14 +50,13 @@ Sql<void> keep_flyway(Driver& db, const KeptStep& kept) {
   if (!kept.up) return write(db, kept.table, "delete from {table} where version = $1", {version});
   std::string description = step.name;
   std::ranges::replace(description, '_', ' ');
-  std::vector<std::string> params{description, step.script, sum_of(step), std::string(kept.who.substr(0, 100)),
-                                  std::to_string(kept.took.count())};
+  std::vector<std::string> params{description, step.script, sum_of(step), std::string(kept.who.substr(0, 100))};
   if (!step.repeatable) params.push_back(version);
   return write(db, kept.table,
                "insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
                "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
-                   std::string(step.repeatable ? "null" : "$6") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
-                   "', $2, cast($3 as integer), $4, cast($5 as integer), true from {table}",
+                   std::string(step.repeatable ? "null" : "$5") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
+                   "', $2, cast($3 as integer), $4, cast(" + kept.took_ms + " as integer), true from {table}",
                params);
 }
 

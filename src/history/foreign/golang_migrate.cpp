@@ -7,12 +7,11 @@ namespace {
 
 Sql<void> read_golang_migrate(Driver& db, ForeignHistory& history) {
   history.cumulative = true;
-  auto versions = ask_list(db, history.table, "select version from {table} order by version");
-  if (!versions) return std::unexpected(versions.error());
-  history.versions = std::move(*versions);
-  auto dirty = ask_list(db, history.table, "select version from {table} where dirty");
-  if (!dirty) return std::unexpected(dirty.error());
-  history.dirty = !dirty->empty();
+  const auto all = ask_all(db, history.table,
+                           {"select version from {table} order by version", "select version from {table} where dirty"});
+  if (!all) return std::unexpected(all.error());
+  history.versions = first_column(all->front());
+  history.dirty = !all->back().empty();
   return {};
 }
 

@@ -17,8 +17,8 @@ Sql<void> read_refinery(Driver& db, ForeignHistory& history) {
 
 bool knows_refinery(const KnownStep& step) { return step.checksum.contains(kRefinerySum); }
 
-std::string rfc3339(std::int64_t ms) {
-  const std::chrono::sys_time<std::chrono::milliseconds> at{std::chrono::milliseconds(ms)};
+std::string rfc3339(std::chrono::system_clock::time_point now) {
+  const auto at = std::chrono::floor<std::chrono::milliseconds>(now);
   const auto day = std::chrono::floor<std::chrono::days>(at);
   const std::chrono::year_month_day date(day);
   const std::chrono::hh_mm_ss time(at - day);
@@ -37,10 +37,8 @@ Sql<void> keep_refinery(Driver& db, const KeptStep& kept) {
     return gone;
   }
   const std::string sum = kept.step.checksum.substr(kept.step.checksum.find(kRefinerySum) + kRefinerySum.size());
-  auto now = db.query("select " + db.millis(db.now()));
-  if (!now) return std::unexpected(now.error());
   return write(db, kept.table, "insert into {table} (version, name, applied_on, checksum) values ($1, $2, $3, $4)",
-               {version, kept.step.name, rfc3339(std::atoll((*now)[0][0].c_str())), sum});
+               {version, kept.step.name, rfc3339(std::chrono::system_clock::now()), sum});
 }
 
 }  // namespace

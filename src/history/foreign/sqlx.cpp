@@ -28,8 +28,8 @@ Sql<void> keep_sqlx(Driver& db, const KeptStep& kept) {
       db, kept.table,
       "insert into {table} (version, description, installed_on, success, checksum, execution_time) values ($1, "
       "$2, current_timestamp, true, " +
-          sum + ", $3)",
-      {version, description, std::to_string(kept.took.count() * 1'000'000)});
+          sum + ", " + kept.took_ms + " * 1000000)",
+      {version, description});
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ struct KeptStep {
   KnownStep step;  // as the directory knows it
   const std::vector<KnownStep>& directory;
   const std::vector<StepId>& applied;  // by our history, this step included
-  Duration took;
+  std::string took_ms;                 // an SQL expression
   std::string_view who;
 };
 
@@ -68,11 +68,13 @@ bool is_number(std::string_view text);
 // "20240131093000_add_email.sql" -> "20240131093000"; a name without a number stays as it is.
 std::string version_in(std::string_view name);
 
-// `sql` with {table} filled in.
-Sql<Rows> ask(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params = {});
-Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params = {});
-// The first column of what it gives.
+// In each `sql` below, {table} is filled in.
+// One round trip.
+Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql);
+std::vector<std::string> first_column(const Rows& rows);
 Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql);
+// Deferred. Does nothing if the table has been dropped.
+Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params = {});
 // The versions are what it gives, and `half_way` (empty: no such thing) gives those that were left half-way.
 Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way = {});
 

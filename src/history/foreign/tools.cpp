@@ -136,34 +136,36 @@ std::string version_in(std::string_view name) {
   return std::string(end == 0 ? name : name.substr(0, end));
 }
 
-Sql<Rows> ask(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
-  return db.query(filled(sql, table), params);
+Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql) {
+  std::vector<Query> queries;
+  for (const std::string& one : sql) queries.push_back({filled(one, table)});
+  return db.query_all(queries);
 }
 
-Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
-  auto rows = ask(db, table, sql, params);
-  if (!rows) return std::unexpected(std::move(rows.error()));
-  return {};
-}
-
-Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql) {
-  auto rows = ask(db, table, sql);
-  if (!rows) return std::unexpected(std::move(rows.error()));
+std::vector<std::string> first_column(const Rows& rows) {
   std::vector<std::string> list;
-  list.reserve(rows->size());
-  for (Row& row : *rows) list.push_back(std::move(row[0]));
+  for (const Row& row : rows) list.push_back(row[0]);
   return list;
 }
 
+Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql) {
+  const auto rows = db.query(filled(sql, table));
+  if (!rows) return std::unexpected(rows.error());
+  return first_column(*rows);
+}
+
+Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
+  return db.write_if_exists(std::string(table), {filled(sql, table), params});
+}
+
 Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way) {
-  auto names = ask_list(db, history.table, applied);
-  if (!names) return std::unexpected(names.error());
-  for (const std::string& name : *names) history.versions.push_back(version_in(name));
-  if (half_way.empty()) return {};
-  auto left = ask_list(db, history.table, half_way);
-  if (!left) return std::unexpected(left.error());
-  history.dirty = !left->empty();
-  if (history.dirty) history.half_way = left->front();
+  std::vector<std::string> sql{std::string(applied)};
+  if (!half_way.empty()) sql.emplace_back(half_way);
+  const auto all = ask_all(db, history.table, sql);
+  if (!all) return std::unexpected(all.error());
+  for (const Row& row : all->front()) history.versions.push_back(version_in(row[0]));
+  history.dirty = !half_way.empty() && !all->back().empty();
+  if (history.dirty) history.half_way = all->back().front()[0];
   return {};
 }
 

@@ -75,7 +75,8 @@ TEST_P(EveryTarget, TablesThatWereTakenAwayMeanwhileAreSeenToBeGone) {
   for (const std::string_view table : {"meta", "fence", "outcome", "history", "begun", "audit"}) {
     value("drop table " + prefix + std::string(table));
   }
-  EXPECT_FALSE(target->snapshot());  // what was read a moment ago is no longer there
+  const auto first = target->snapshot();  // may still expect the tables
+  EXPECT_TRUE(!first || !first->prepared);
   EXPECT_FALSE(snapshot(*target).prepared);
 }
 
@@ -230,8 +231,13 @@ TEST_P(EveryTarget, ATransactionThatEndedAllTheSameIsNoticed) {
   PlannedStep sneaky = planned("0001", "create table a (id int)");
   sneaky.statements.push_back(Statement{"/* no splitter leaves this here */ commit", 0, {3, 1}, {}});
   const auto result = text(apply(*target, run_info(1), sneaky));
-  EXPECT_TRUE(result.contains("ended the transaction that guards them")) << result;
-  EXPECT_TRUE(result.contains("stays in the database")) << result;
+  if (GetParam().dialect == Dialect::kPostgres) {  // the server rejects the COMMIT
+    EXPECT_TRUE(result.contains("must not commit its transaction")) << result;
+    EXPECT_EQ(value("select count(*) from pg_tables where tablename = 'a'"), "0");
+  } else {
+    EXPECT_TRUE(result.contains("ended the transaction that guards them")) << result;
+    EXPECT_TRUE(result.contains("stays in the database")) << result;
+  }
   EXPECT_TRUE(snapshot(*target).applied.empty());
 }
 

@@ -977,7 +977,7 @@ TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
   EXPECT_EQ(
       text(target->apply_step(run, planned("0001", "select pg_sleep(600)"), {}, heard.listener(), stop.get_token())),
       "cancelled");
-  EXPECT_TRUE(heard.has(Progress::Kind::kWaiting, " s: select pg_sleep(600)")) << heard.last(Progress::Kind::kWaiting);
+  EXPECT_TRUE(heard.has(Progress::Kind::kWaiting, "s: select pg_sleep(600)")) << heard.last(Progress::Kind::kWaiting);
 }
 
 TEST_F(Postgres, AFrozenServerIsToldOfAndDoesNotHoldAStopBack) {

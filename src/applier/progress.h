@@ -1,0 +1,20 @@
+// progress.h - reporting what the applier is doing.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "applier/target.h"
+
+namespace syzygy::migration {
+
+inline constexpr Duration kTellEveryMost{60'000};  // some CI systems end a job that is silent for longer
+
+void tell(const OnProgress& progress, const Progress& said);
+// For progress that has only a kind and a text.
+void report(const OnProgress& progress, Progress::Kind kind, std::string text);
+
+std::string one_shown_line(std::string_view statement);  // shortened for a message
+std::string in_words(Duration time);                     // "450 ms", "4 min 50 s"
+
+}  // namespace syzygy::migration

@@ -1,0 +1,126 @@
+#include "applier/replicas.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "applier/progress.h"
+#include "db/pacing.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kReplayPoll{50};
+
+Result<void> check_follows(Driver& replica, Driver& primary) {
+  if (auto connected = replica.connect(); !connected) return connected;
+  const auto theirs = replica.identity();
+  if (!theirs) return std::unexpected(theirs.error());
+  if (auto connected = primary.connect(); !connected) return connected;
+  const auto ours = primary.identity();
+  if (!ours) return std::unexpected(ours.error());
+  // After a failover it may be the primary itself, which is harmless.
+  const bool same = theirs->place == ours->place && theirs->database == ours->database;
+  if (same && primary.replication() != nullptr && (theirs->standby || !theirs->place.empty())) return {};
+  return failure(ErrorCode::kInvalidArgument, "NOT_A_REPLICA",
+                 "--replica names " + replica.describe() + ", which is not a physical standby of " +
+                     primary.describe() +
+                     ". Correct the URL, or leave it out: logical subscribers do not receive schema changes.");
+}
+
+// "" if it has replayed the log up to `position`.
+std::string why_behind(Driver& replica, Driver& primary, std::uint64_t position) {
+  if (auto follows = check_follows(replica, primary); !follows) return follows.error().message;
+  const auto replayed = replica.replication()->log_position();
+  if (!replayed) return replayed.error().words;
+  return *replayed >= position ? "" : "it is " + std::to_string(position - *replayed) + " bytes behind";
+}
+
+}  // namespace
+
+Result<Replicas> Replicas::open(const TargetOptions& options) {
+  Replicas replicas;
+  for (const std::string& url : options.replicas) {
+    auto driver = postgres_driver(url, options);
+    if (!driver) {
+      driver.error().message = "--replica must be a URL like that of --database. " + driver.error().message;
+      return std::unexpected(driver.error());
+    }
+    replicas.all_.push_back({std::move(*driver)});
+  }
+  return replicas;
+}
+
+Result<void> Replicas::check(Driver& primary) {
+  for (Replica& replica : all_) {
+    auto follows = check_follows(*replica.db, primary);
+    if (!follows && follows.error().code != ErrorCode::kUnavailable) return follows;
+  }
+  return {};
+}
+
+std::vector<LockHolder> Replicas::holders(const std::vector<FoundLock>& locks, const OnProgress& progress) {
+  std::vector<FoundLock> replayed;
+  std::ranges::copy_if(locks, std::back_inserter(replayed),
+                       [](const FoundLock& lock) { return lock.mode == LockMode::kAccessExclusive; });
+  std::vector<LockHolder> all;
+  for (Replica& replica : all_) {
+    if (replica.skipped || replayed.empty()) continue;
+    const std::string name = replica.db->describe();
+    const auto connected = replica.db->connect();
+    auto holders = replica.db->table_locking()->holders(replayed);
+    if (!holders) {
+      replica.skipped = true;
+      report(progress, Progress::Kind::kWarning,
+             "cannot check the locks of replica " + name +
+                 "; continuing without: " + (connected ? holders.error().words : connected.error().message));
+      continue;
+    }
+    for (LockHolder& holder : *holders) {
+      holder.transaction += " " + name;
+      holder.blocker.session += " on replica " + name;
+      holder.blocker.pid = 0;  // on the primary, that pid is another session
+      holder.gives_way = false;
+      all.push_back(std::move(holder));
+    }
+  }
+  return all;
+}
+
+Result<void> Replicas::await(Driver& primary, const TargetOptions& options, const OnProgress& progress,
+                             const std::stop_token& stop) {
+  if (all_.empty() || primary.replication() == nullptr) return {};
+  if (auto connected = primary.connect(); !connected) return connected;
+  const auto position = primary.replication()->log_position();
+  if (!position) return std::unexpected(to_error(position.error(), primary, "read the position of the log"));
+  const auto began = Steady::now();
+  Duration tell_at{1'000};
+  for (Replica& replica : all_) {
+    for (std::string why; !(why = why_behind(*replica.db, primary, *position)).empty();) {
+      const Duration waited = since(began);
+      const std::string name = replica.db->describe();
+      if (waited >= tell_at) {
+        tell_at = waited + std::clamp(waited, options.tell_after, std::max(options.tell_after, kTellEveryMost));
+        report(progress, Progress::Kind::kWaiting, "waiting for replica " + name + ": " + why);
+      }
+      const bool over = options.lock_patience.count() > 0 && waited >= options.lock_patience;
+      if (!over && pause(replica.db->connected() ? kReplayPoll : options.poll_interval, stop)) continue;
+      return failure(ErrorCode::kUnavailable, "REPLICA_BEHIND",
+                     "The primary is up to date, but replica " + name + " has not caught up after " + in_words(waited) +
+                         " (" + why +
+                         "). Check its replication, then rerun the command; --lock-patience sets how long to wait.");
+    }
+  }
+  return {};
+}
+
+std::vector<Finding> Replicas::diagnose(Driver& primary) {
+  std::vector<Finding> findings;
+  for (Replica& replica : all_) {
+    const auto follows = check_follows(*replica.db, primary);
+    findings.push_back({"replica", follows.has_value(),
+                        follows ? replica.db->describe() + " follows the primary" : follows.error().message, ""});
+  }
+  return findings;
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,121 @@
+#include "applier/statements.h"
+
+#include <algorithm>
+#include <set>
+#include <span>
+
+#include "applier/repeat.h"
+#include "db/quote.h"
+#include "migration/sql/lexer.h"
+#include "migration/sql/readers.h"
+
+namespace syzygy::migration {
+namespace {
+
+std::span<const Action> actions_of(const PlannedStep& step, std::size_t index) {
+  if (index >= step.meanings.size()) return {};
+  return step.meanings[index].actions;
+}
+
+bool sets(const PlannedStep& step, std::size_t index, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(actions_of(step, index), [&](const Action& action) {
+    return action.kind == ActionKind::kSession && std::ranges::find(names, action.note) != names.end();
+  });
+}
+
+bool has_word(std::string_view statement, std::string_view word) {
+  Lexer lexer(Dialect::kPostgres, statement);
+  while (const auto token = lexer.next_visible()) {
+    if (token->is(word)) return true;
+  }
+  return false;
+}
+
+void add_changed_tables(const Action& action, std::vector<std::string>& tables) {
+  if ((action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete) && !action.object.name.empty()) {
+    tables.push_back(quoted_name(action.object));
+  }
+  if (action.kind != ActionKind::kOpaque) return;
+  for (const Action& part : action.parts) add_changed_tables(part, tables);
+}
+
+}  // namespace
+
+LockRequest lock_request(const PlannedStep& step, std::size_t from, std::size_t end) {
+  LockRequest request;
+  std::set<TableLock> taken;
+  for (std::size_t i = from; i < std::min(end, step.meanings.size()); ++i) {
+    if (sets(step, i, {"search_path", kResetsAll})) {
+      if (!is_setting(step, i)) break;  // the later names cannot be resolved in advance
+      request.settings.push_back(step.statements[i].text);
+      taken.clear();
+    }
+    std::vector<TableLock> locks = table_locks(step.meanings[i]);
+    const bool only = !locks.empty() && has_word(step.statements[i].text, "ONLY");
+    for (TableLock& lock : locks) {
+      if (only) lock.certain.partitions = false;
+      if (taken.insert(lock).second) request.wanted.push_back({std::move(lock), i, request.settings.size()});
+    }
+  }
+  return request;
+}
+
+bool sets_transaction(const PlannedStep& step, std::size_t index) {
+  return sets(step, index, {"TRANSACTION", "TRANSACTION SNAPSHOT", "transaction_isolation", "transaction_deferrable"});
+}
+
+std::size_t prelude_end(const PlannedStep& step) {
+  std::size_t end = 0;
+  bool needed = false;
+  for (; is_lock(step, end) || (is_setting(step, end) && !has_word(step.statements[end].text, "SELECT")); ++end) {
+    needed = needed || sets_transaction(step, end);
+  }
+  return needed ? end : 0;
+}
+
+std::vector<Submitted> prelude_of(const PlannedStep& step) {
+  std::vector<Submitted> prelude;
+  for (std::size_t i = 0, end = prelude_end(step); i < end; ++i) {
+    // The fence is checked as the role that logged in.
+    if (!sets(step, i, {"role", "session_authorization"})) prelude.push_back({step.statements[i].text, i});
+  }
+  return prelude;
+}
+
+bool sets_lock_timeout(const PlannedStep& step, std::size_t index) { return sets(step, index, {"lock_timeout"}); }
+
+bool is_lock(const PlannedStep& step, std::size_t index) { return sets(step, index, {"LOCK"}); }
+
+bool does_work(const PlannedStep& step, std::size_t index) {
+  return std::ranges::any_of(actions_of(step, index), [](const Action& action) {
+    return action.kind != ActionKind::kSession && action.kind != ActionKind::kSavepoint &&
+           action.kind != ActionKind::kBegin && action.kind != ActionKind::kCommit;
+  });
+}
+
+bool sets_syntax(const PlannedStep& step, std::size_t index) {
+  return sets(step, index, {"client_encoding", "standard_conforming_strings"});
+}
+
+bool changes_syntax(const PlannedStep& step) {
+  for (std::size_t i = 0; i < step.meanings.size(); ++i) {
+    if (!sets_syntax(step, i)) continue;
+    const std::string& value = actions_of(step, i).back().new_name;
+    if (value != "UTF8" && value != "on") return true;
+  }
+  return false;
+}
+
+bool changes_session(const PlannedStep& step) {
+  return std::ranges::any_of(step.meanings, [](const Meaning& meaning) {
+    return std::ranges::find(meaning.actions, ActionKind::kSession, &Action::kind) != meaning.actions.end();
+  });
+}
+
+std::vector<std::string> changed_tables(const PlannedStep& step, std::size_t index) {
+  std::vector<std::string> tables;
+  for (const Action& action : actions_of(step, index)) add_changed_tables(action, tables);
+  return tables;
+}
+
+}  // namespace syzygy::migration

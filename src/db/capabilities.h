@@ -1,0 +1,137 @@
+// capabilities.h - what only some kinds of database can do. Driver returns null for those that it lacks.
+//
+// Each object belongs to its Driver and uses its Connection; "deferred" is defined in connection.h.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "db/connection.h"
+#include "db/table_locks.h"
+
+namespace syzygy::migration {
+
+// An existing table that one of the locks of a LockRequest applies to.
+struct FoundLock {
+  std::size_t wanted = 0;  // index in LockRequest::wanted
+  std::string table;       // as the database numbers it
+  LockMode mode = LockMode::kNone;
+  bool certain = false;  // the statement will lock it, and acquire() can lock it first
+};
+
+// A transaction that holds a conflicting lock.
+struct LockHolder {
+  std::string transaction;  // differs between two transactions of one session
+  std::string table;
+  Blocker blocker;
+  bool gives_way = false;  // an autovacuum that the server itself would cancel for us
+};
+
+struct LockSurvey {
+  std::vector<FoundLock> found;     // by `wanted`; parents before their partitions
+  std::vector<LockHolder> holders;  // the oldest first, each once
+};
+
+// The total time that a transaction may spend waiting in acquire().
+struct LockBudget {
+  Duration wait{0};          // 0: the session's own lock timeout
+  Duration after_work{0};    // replaces `wait` once the transaction is this old, because a retry then costs more
+  bool holds_locks = false;  // it has locked a table already, so that waiting can deadlock
+};
+
+// For databases in which a session that waits for a lock blocks all that arrive after it.
+class TableLocking {
+ public:
+  virtual ~TableLocking() = default;
+
+  // One round trip, outside a transaction. Leaves no lock or snapshot behind.
+  virtual Sql<LockSurvey> survey(const LockRequest& request) = 0;
+  // The holders alone, for a physical standby of the server that was surveyed.
+  virtual Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) = 0;
+  // Who holds any lock on a table that the statement names.
+  virtual Sql<std::optional<Blocker>> holder_of(const Meaning& meaning) = 0;
+  // Best effort: the role may lack the privilege.
+  virtual void end_autovacuum(int pid) = 0;
+  // Deferred. Locks the tables in order, and gives up before the server would abort another session as deadlocked.
+  virtual Sql<void> acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) = 0;
+  // Deferred. Limits each lock wait of the following statements in this transaction.
+  virtual Sql<void> limit_lock_wait(Duration max) = 0;
+};
+
+// For databases in which a statement can commit a part of its work, or a restart can lose a commit.
+class Recovery {
+ public:
+  virtual ~Recovery() = default;
+
+  // How many transactions this session has begun, from an arbitrary start. nullopt: unknown.
+  virtual std::optional<std::uint64_t> transactions_begun() = 0;
+  // The statement that completes this one, if it was interrupted and cannot be repeated.
+  virtual Sql<std::optional<std::string>> rest_of(const Meaning& meaning) = 0;
+  // The session that is building the statement's index right now. The index is INVALID until then, and must stay.
+  virtual Sql<std::optional<Blocker>> index_builder(const Meaning& meaning) = 0;
+  // Drops the INVALID indexes that a failed run of the statement left, and returns their names.
+  virtual Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning& meaning) = 0;
+  // A condition that holds until the server is restarted or replaced.
+  virtual Sql<Query> same_server() = 0;
+};
+
+// For databases with a server whose sessions can be listed and ended.
+class Sessions {
+ public:
+  virtual ~Sessions() = default;
+
+  virtual Sql<bool> terminate(int pid) = 0;
+  // Ends the last lost session if the server still has it and it is idle, so that a message delayed in the network
+  // cannot run later. Best effort.
+  virtual void end_lost_session() = 0;
+  virtual Sql<SessionsLeft> sessions_named(const std::string& name) = 0;
+  // For a wrapped tool. `options` is the value of PGOPTIONS that it would otherwise get.
+  virtual std::vector<std::pair<std::string, std::string>> exec_environment(const Grant& grant,
+                                                                            std::string_view options) = 0;
+};
+
+// For databases in which the session decides which objects a statement reaches.
+class Visibility {
+ public:
+  virtual ~Visibility() = default;
+
+  // A query for one row: `schema`, in which unqualified objects are created, and `default_of`, the role whose default
+  // search path selected it, or '' if the connection chose the path.
+  [[nodiscard]] virtual std::string working_schema() const = 0;
+  virtual Sql<bool> has_schema(const std::string& name) = 0;
+  // Creates the schemas that the project's settings name, in the caller's transaction.
+  virtual Sql<void> make_project_schemas() = 0;
+  // Deferred. Passes `warning` to on_warning if row-level security applies to the table for the current role.
+  virtual Sql<void> warn_if_rows_hidden(const std::string& table, const std::string& warning,
+                                        const RunOptions& options) = 0;
+};
+
+// For databases with triggers on DDL.
+class DdlGuarding {
+ public:
+  virtual ~DdlGuarding() = default;
+
+  // From now on, this session's writes present the token to the guard.
+  virtual void present(const Grant& grant) = 0;
+  [[nodiscard]] virtual std::string install_script(const DdlGuard& guard) const = 0;
+  [[nodiscard]] virtual std::string removal_script() const = 0;
+  // Runs one of those, in the caller's transaction.
+  virtual Sql<void> run_script(const std::string& script) = 0;
+  virtual Sql<DdlGuard> read_guard() = 0;
+};
+
+// For databases with physical standbys.
+class Replication {
+ public:
+  virtual ~Replication() = default;
+
+  // Of a primary, the end of its log; of a standby, how far it has replayed that.
+  virtual Sql<std::uint64_t> log_position() = 0;
+};
+
+}  // namespace syzygy::migration

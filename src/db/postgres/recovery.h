@@ -1,0 +1,23 @@
+// recovery.h - what an interrupted statement leaves behind in PostgreSQL, and how to clear or complete it.
+#pragma once
+
+#include "db/capabilities.h"
+#include "db/postgres/transactions.h"
+
+namespace syzygy::migration {
+
+class PostgresRecovery final : public Recovery {
+ public:
+  explicit PostgresRecovery(PostgresTransactions& db) : db_(db) {}
+
+  std::optional<std::uint64_t> transactions_begun() override;
+  Sql<std::optional<std::string>> rest_of(const Meaning& meaning) override;
+  Sql<std::optional<Blocker>> index_builder(const Meaning& meaning) override;
+  Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning& meaning) override;
+  Sql<Query> same_server() override;
+
+ private:
+  PostgresTransactions& db_;
+};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,70 @@
+#include "db/postgres/visibility.h"
+
+#include <fmt/format.h>
+
+#include "db/quote.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr const char* kSchemaExists = "exists (select from pg_catalog.pg_namespace where nspname = $1)";
+
+}  // namespace
+
+std::string PostgresVisibility::working_schema() const {
+  const bool chosen = db_.asks_for("search_path") || !schemas_.first.empty();
+  return fmt::format("select coalesce(pg_catalog.current_schema()::text, '') as schema, {}::text as default_of",
+                     chosen ? "''" : "current_user");
+}
+
+Sql<bool> PostgresVisibility::has_schema(const std::string& name) {
+  auto rows = db_.query(std::string("select ") + kSchemaExists, {name});
+  if (!rows) return std::unexpected(rows.error());
+  return rows->front()[0] == "t";
+}
+
+Sql<void> PostgresVisibility::make_schema(const std::string& schema, const std::string& role) {
+  const std::string create = "CREATE SCHEMA " + quoted_identifier(schema);
+  if (!schemas_.create) {
+    return std::unexpected(
+        SqlError{SqlError::Kind::kRefused,
+                 "the schema " + schema +
+                     " does not exist, and createSchemas=false in the project's settings leaves it to you: " + create,
+                 "3F000", 0});
+  }
+  auto made = db_.script(create);
+  if (!made && made.error().kind == SqlError::Kind::kRights) {
+    made.error().words += ". The project's settings name the schema " + schema +
+                          ", which does not exist. An administrator can run: " + create + " AUTHORIZATION " + role;
+  }
+  return made;
+}
+
+Sql<void> PostgresVisibility::make_project_schemas() {
+  bool all = true;
+  for (const std::string& schema : schemas_.all) {
+    if (schemas_seen_) {  // saves a round trip per step
+      if (auto required = db_.require({kSchemaExists, {schema}}); !required) return required;
+      continue;
+    }
+    auto rows = db_.query(fmt::format("select {}, pg_catalog.quote_ident(current_user)", kSchemaExists), {schema});
+    if (!rows) return std::unexpected(rows.error());
+    if (rows->front()[0] == "t") continue;
+    all = false;
+    if (auto made = make_schema(schema, rows->front()[1]); !made) return made;
+  }
+  schemas_seen_ = all;
+  return {};
+}
+
+Sql<void> PostgresVisibility::warn_if_rows_hidden(const std::string& table, const std::string& warning,
+                                                  const RunOptions& options) {
+  // If the name cannot be resolved, the statement itself reports that.
+  return db_.defer(as_do(fmt::format("begin if pg_catalog.row_security_active(pg_catalog.to_regclass({})) then "
+                                     "raise info sqlstate '{}' using message = {}; end if; "
+                                     "exception when insufficient_privilege then null; end",
+                                     quoted_literal(table), kStateWarning, quoted_literal(warning))),
+                   {}, &options);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,30 @@
+// visibility.h - PostgreSQL's search path and row-level security.
+#pragma once
+
+#include "db/capabilities.h"
+#include "db/postgres/transactions.h"
+
+namespace syzygy::migration {
+
+class PostgresVisibility final : public Visibility {
+ public:
+  PostgresVisibility(PostgresTransactions& db, const ProjectSchemas& schemas) : db_(db), schemas_(schemas) {}
+
+  [[nodiscard]] std::string working_schema() const override;
+  Sql<bool> has_schema(const std::string& name) override;
+  Sql<void> make_project_schemas() override;
+  Sql<void> warn_if_rows_hidden(const std::string& table, const std::string& warning,
+                                const RunOptions& options) override;
+
+  // Call for each new session.
+  void forget() { schemas_seen_ = false; }
+
+ private:
+  Sql<void> make_schema(const std::string& schema, const std::string& role);
+
+  PostgresTransactions& db_;
+  const ProjectSchemas& schemas_;
+  bool schemas_seen_ = false;  // all of the project's schemas existed
+};
+
+}  // namespace syzygy::migration
