@@ -979,6 +979,27 @@ components:
         at:
           type: string
           format: date-time
+        kind:
+          $ref: "#/components/schemas/StepProgress.Kind"
+        blocker:
+          $ref: "#/components/schemas/Lock"
+        attempt:
+          type: integer
+          minimum: 0
+          description: "attempts that have timed out; 0: the lock has not been requested yet"
+        retryIn:
+          $ref: "#/components/schemas/Duration"
+        waited:
+          $ref: "#/components/schemas/Duration"
+    StepProgress.Kind:
+      type: string
+      description: "If set, note is only displayed. blocker, attempt, retryIn and waited belong to KIND_LOCK_WAIT."
+      enum:
+        - KIND_UNSPECIFIED
+        - KIND_RUNNING
+        - KIND_LOCK_WAIT
+        - KIND_NOTICE
+        - KIND_RECONNECTING
     Divergence:
       type: object
       properties:

@@ -164,7 +164,11 @@ struct Way {
   void on(const happening::ContactLost& lost) const {
     if (lost.why.reason == "STORE_UNAVAILABLE") {
       // How to repeat a request is said to programs; this one does so by itself.
-      const std::string trouble = lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
+      // Older daemons send no summary.
+      const auto summary = lost.why.metadata.find("summary");
+      const std::string trouble = summary != lost.why.metadata.end()
+                                      ? legible(summary->second)
+                                      : lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
       return narrator.warn("the daemon is up, but " + trouble + "; this goes on by itself when the store is back");
     }
     narrator.warn(lost.member ? "lost the daemon (" + lost.why.message +

@@ -71,6 +71,7 @@ int run_vote(const Context& context) {
     return kExitOk;
   }
   const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
+  // Older daemons send a count of the votes, which is printed below from the round itself.
   if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.narrator.say(answer->notice());
   fmt::print("{}{}\n", s.withdraw ? "the vote of " + legible(s.party) + " is withdrawn" : "voted",
              round == nullptr ? "" : ", " + votes_text(*round));

@@ -39,7 +39,7 @@ bool knows_no_votes(const v1::JoinResponse& response, const IncarnationId& own) 
   });
 }
 
-// What is said beside who voted, which stands last.
+// Older daemons end the notice with a count of the votes, which the round itself shows.
 std::string without_votes(const std::string& notice) {
   return notice.starts_with("voted: ") ? "" : notice.substr(0, notice.find("; voted: "));
 }

@@ -1,12 +1,11 @@
 #include "api/cause.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <map>
 #include <set>
 #include <string_view>
 
+#include "api/lock_wait.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "round/election.h"
@@ -262,50 +261,37 @@ class Gathering {
   Cause out_;
 };
 
-constexpr std::array kWordsOfALock = {"a lock was not given", "blocked by", "waiting for a lock", " can be locked, ",
-                                      "it waits for "};
+// A lock wait that lasts this long is unlikely to end by itself.
+constexpr Duration kLockWaitEscalatesAfter{10'000};
 
-// What a client says while it waits for a lock: "..., session 651 (psql, idle in transaction, for 300 s) holds one:
-// ...; attempt 3 of 60 in 4000 ms".
-void read_lock(const round::Progress& progress, Cause& out) {
-  const std::string_view note = progress.note;
-  const auto number_after = [&](std::string_view word) -> std::optional<std::int64_t> {
-    const std::size_t at = note.rfind(word);
-    if (at == std::string_view::npos) return std::nullopt;
-    std::int64_t value = 0;
-    const char* begin = note.data() + at + word.size();
-    const auto read = std::from_chars(begin, note.data() + note.size(), value);
-    return read.ptr == begin ? std::nullopt : std::optional(value);
-  };
-  const auto says = [&](std::string_view words) { return note.contains(words); };
-  if (std::ranges::none_of(kWordsOfALock, says)) return;
-  out.attention = Attention::kWaits;
-  Lock lock;
-  // The table that is named before its holder may be called session, too.
-  const std::size_t from = says(" can be locked, ") ? note.find(" can be locked, ") : 0;
-  if (const std::size_t at = note.find("session ", from); at != std::string_view::npos) {
-    const char* begin = note.data() + at + 8;
-    std::from_chars(begin, note.data() + note.size(), lock.pid);
-    const std::size_t open = note.find('(', at);
-    const std::size_t close = note.find(')', at);
-    lock.holder = lock.pid == 0 ? ""
-                  : close != std::string_view::npos && open < close && open < at + 24
-                      ? std::string(note.substr(at, close + 1 - at))
-                      : "session " + std::to_string(lock.pid);
-  }
-  if (const auto attempt = number_after("attempt ")) {
-    if (const auto in = number_after(" in "); in && note.ends_with(" ms"))
-      out.next_attempt_at = progress.at + Duration{*in};
-    if (*attempt > 5) out.attention = Attention::kNeedsSomebody;
-    const auto most = number_after("attempt " + std::to_string(*attempt) + " of ");
-    out.counts.push_back("attempt " + std::to_string(*attempt) + (most ? " of " + std::to_string(*most) : ""));
+std::optional<LockWait> lock_wait_of(const round::Progress& progress) {
+  if (!progress.activity) return parse_legacy_lock_wait(progress.note);
+  const round::Activity& activity = *progress.activity;
+  if (activity.kind != round::Activity::Kind::kLockWait) return std::nullopt;
+  LockWait wait;
+  wait.lock = Lock{activity.blocker_pid, activity.blocker};
+  if (activity.attempt > 0) wait.attempt = std::int64_t{activity.attempt} + 1;
+  if (activity.retry_in.count() > 0) wait.retry_in = activity.retry_in;
+  wait.needs_operator = activity.waited >= kLockWaitEscalatesAfter;
+  return wait;
+}
+
+void add_lock_wait(const round::Progress& progress, Cause& out) {
+  const std::optional<LockWait> wait = lock_wait_of(progress);
+  if (!wait) return;
+  const Lock& lock = wait->lock;
+  out.attention = wait->needs_operator ? Attention::kNeedsSomebody : Attention::kWaits;
+  if (wait->retry_in) out.next_attempt_at = progress.at + *wait->retry_in;
+  if (wait->attempt) {
+    out.counts.push_back("attempt " + std::to_string(*wait->attempt) +
+                         (wait->attempts_max ? " of " + std::to_string(*wait->attempts_max) : ""));
   }
   out.text += lock.holder.empty() ? " and waits for a lock" : " and waits for a lock that " + lock.holder + " holds";
   if (lock.pid != 0) {
     out.next.push_back({"psql \"DATABASE-URL\" -c 'SELECT pg_terminate_backend(" + std::to_string(lock.pid) + ")'",
                         "End the session that holds the lock, if nobody needs it"});
   }
-  out.lock = std::move(lock);
+  out.lock = lock;
 }
 
 Cause working(const round::Record& record, const round::Round& r) {
@@ -316,14 +302,14 @@ Cause working(const round::Record& record, const round::Round& r) {
   if (r.state == State::kElected) {
     out.text =
         who + (r.grant && r.grant->settle ? " looks at what the lost applier left" : " is elected and about to apply");
-    if (r.progress && r.grant && r.progress->at >= r.elected_at.value_or(Instant{})) read_lock(*r.progress, out);
+    if (r.progress && r.grant && r.progress->at >= r.elected_at.value_or(Instant{})) add_lock_wait(*r.progress, out);
   } else {
     out.text = who + " applies " + count_of(r.plan.steps.size(), "step", "steps");
     if (r.progress) {
       out.step = r.progress->step.value;
       out.text = who + " applies " + (out.step.empty() ? "step" : step_called(record, r, r.progress->step)) + " (" +
                  std::to_string(r.progress->step_index + 1) + " of " + std::to_string(r.plan.steps.size()) + ")";
-      read_lock(*r.progress, out);
+      add_lock_wait(*r.progress, out);
     }
     if (r.last_run && r.grant && r.last_run->token < r.grant->token) out.text += ", after another applier was lost";
   }
@@ -352,7 +338,7 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
     out.since = r.outcome->at;
     out.step = r.outcome->failed_step.value;
     std::string why = first_line(r.outcome->message);
-    why = why.substr(0, why.find("; look at the database"));
+    why = why.substr(0, why.find(round::kResolveAdvice));  // `next` has the whole commands
     if (!why.empty()) out.text += ": " + why;
   }
   out.text = with_stop(out.text) +

@@ -1,7 +1,7 @@
 // cause.h - why a target stands where it stands, and what to type: the one place where these words are made.
 //
 // List, status, dashboard, log and pipelines all show them. Pure: a function of the record alone, so without times of
-// day in the words; those are fields. What the client says of a lock is read from its own words (Progress::note).
+// day in the words; those are fields.
 #pragma once
 
 #include <optional>

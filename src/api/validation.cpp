@@ -9,6 +9,8 @@
 namespace syzygy::api {
 namespace {
 
+constexpr std::size_t kBlockerBytesMax = 500;  // longer descriptions of a session are cut
+
 using Checked = Result<void>;
 
 std::string shown(Duration d) {
@@ -271,6 +273,7 @@ struct Checker {
     if (auto ok = steps_done("progress.step_index", c.step_index); !ok) return ok;
     if (auto ok = optional_name("progress.step_id", "step", c.step.value); !ok) return ok;
     c.note = clean_text(c.note, kTextBytesMax);
+    if (c.activity) c.activity->blocker = clean_text(c.activity->blocker, kBlockerBytesMax);
     return {};
   }
   Checked operator()(round::Report& c) const {

@@ -370,12 +370,14 @@ void Lane::store_failed(const Error& error) {
 }
 
 Error Lane::unavailable(bool reached) const {
-  Error error{ErrorCode::kUnavailable,
-              "STORE_UNAVAILABLE",
-              (reached ? "the store takes no writes now (" : "the store cannot be reached now (") + trouble() +
-                  "), so it is not known whether this took effect; repeat the same request, with the same request id",
-              {},
-              kProbe};
+  const std::string summary =
+      (reached ? "the store takes no writes now (" : "the store cannot be reached now (") + trouble() + ")";
+  Error error{
+      ErrorCode::kUnavailable,
+      "STORE_UNAVAILABLE",
+      summary + ", so it is not known whether this took effect; repeat the same request, with the same request id",
+      {{"summary", summary}},
+      kProbe};
   return error;
 }
 

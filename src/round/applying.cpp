@@ -85,8 +85,7 @@ Reply conclude(Draft& draft, Round& round, State to, Outcome outcome) {
 }
 
 Reply indeterminate(Draft& draft, Round& round, const Grant& grant, const Finding& finding, const std::string& why) {
-  return conclude(draft, round, State::kIndeterminate,
-                  found_under(grant, why + "; look at the database, then: syzygy resolve", finding));
+  return conclude(draft, round, State::kIndeterminate, found_under(grant, why + kResolveAdvice, finding));
 }
 
 std::string begun_and_not_finished(const Round& round, const Finding& finding) {
@@ -262,7 +261,7 @@ Reply on_progress(Draft& draft, const Progressed& progressed) {
     reply.verdict = Verdict::kStop;
     return reply;
   }
-  round->progress = Progress{progressed.step_index, progressed.step, progressed.note, draft.now};
+  round->progress = Progress{progressed.step_index, progressed.step, progressed.note, draft.now, progressed.activity};
   Event& event = draft.note(EventKind::kStepProgress, round);
   event.party = round->grant->party;
   event.token = progressed.token;

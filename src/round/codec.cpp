@@ -7,8 +7,9 @@
 namespace syzygy::round {
 namespace {
 
-constexpr std::uint64_t kEventVersion = 3;    // 2: of resynchronisation; 3: of votes and the release gate
-constexpr std::uint64_t kCommandVersion = 5;  // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes
+constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
+// 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity
+constexpr std::uint64_t kCommandVersion = 6;
 
 std::unexpected<Error> corrupt(std::string_view what) {
   return failure(
@@ -57,6 +58,8 @@ Result<Command> decode_alternative(std::uint64_t index, Decoder& decoder) {
 
 // The lowest version that can say what the record holds.
 std::uint64_t version_of(const Record& record) {
+  const auto active = [](const Round& round) { return round.progress && round.progress->activity; };
+  if (std::ranges::any_of(record.rounds, active) || (record.past && active(*record.past))) return 5;
   const auto of_unknown_stage = [](const Step& step) { return step.stage == Stage::kUnknown; };
   const auto has_one = [&](const Round& round) { return std::ranges::any_of(round.plan.steps, of_unknown_stage); };
   const auto voted = [](const Member& member) {
@@ -78,6 +81,7 @@ std::uint64_t version_of(const Event& event) { return event.kind > EventKind::kR
 // Likewise: a repeated request is known by these bytes, also by a daemon of another version.
 std::uint64_t version_of(const Command& command) {
   if (const auto* set = std::get_if<SetTarget>(&command)) return set->known_only ? 4 : 3;
+  if (const auto* progressed = std::get_if<Progressed>(&command)) return progressed->activity ? 6 : 3;
   if (const auto* join = std::get_if<Join>(&command)) {
     const bool tells = join->snapshot && (!join->snapshot->standing.empty() || join->snapshot->standing_all);
     return join->vote_for.count() != 0 || join->hold.count() != 0 || tells ? 5 : 3;

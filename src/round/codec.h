@@ -11,8 +11,8 @@
 
 namespace syzygy::round {
 
-inline constexpr std::uint64_t kRecordVersion =
-    4;  // 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate
+// 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity
+inline constexpr std::uint64_t kRecordVersion = 5;
 
 std::string encode(const Record& record);
 // Errors: kDataLoss, reasons RECORD_NEWER and RECORD_CORRUPT.

@@ -123,6 +123,7 @@ struct Progressed {
   std::uint32_t step_index = 0;
   StepId step;
   std::string note;
+  std::optional<Activity> activity = {};
 };
 
 enum class RunResult : std::uint8_t { kSucceeded, kFailed, kIndeterminate, kChanged, kFencedOut };

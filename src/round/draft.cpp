@@ -42,6 +42,8 @@ void Draft::move(Round& round, State to, std::string why) {
     event.token = round.grant->token;
   }
   round.state = to;
+  // Nothing runs any more. Without the activity, an older daemon can read the record again (codec.h).
+  if (round.progress && (is_final(to) || to == State::kIndeterminate)) round.progress->activity.reset();
 }
 
 void Draft::settle_time(Round& round) {

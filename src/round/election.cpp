@@ -92,7 +92,8 @@ void recover(Draft& draft, Round& round) {
         round, State::kIndeterminate,
         judged(lost_applier(round) +
                    " was lost during a run that no fence guards, and nobody is here who could see whether its "
-                   "sessions are gone; look at the database, then: syzygy resolve",
+                   "sessions are gone" +
+                   kResolveAdvice,
                round));
   }
 }

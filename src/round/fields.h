@@ -63,8 +63,13 @@ void fields(Io& io, Run& v) {
   io(v.incarnation, v.party, v.token, v.fenced, v.ended);
 }
 template <class Io>
+void fields(Io& io, Activity& v) {
+  io(v.kind, v.blocker_pid, v.blocker, v.attempt, v.retry_in, v.waited);
+}
+template <class Io>
 void fields(Io& io, Progress& v) {
   io(v.step_index, v.step, v.note, v.at);
+  if (io.version >= 5) io(v.activity);
 }
 template <class Io>
 void fields(Io& io, Sever& v) {
@@ -228,6 +233,7 @@ void fields(Io& io, Confirm& v) {
 template <class Io>
 void fields(Io& io, Progressed& v) {
   io(v.round, v.incarnation, v.token, v.step_index, v.step, v.note);
+  if (io.version >= 6) io(v.activity);
 }
 template <class Io>
 void fields(Io& io, Report& v) {
@@ -279,6 +285,7 @@ constexpr Claim last_of(Claim) { return Claim::kDeclined; }
 constexpr RunResult last_of(RunResult) { return RunResult::kFencedOut; }
 constexpr Finding::Kind last_of(Finding::Kind) { return Finding::Kind::kUnknown; }
 constexpr EventKind last_of(EventKind) { return EventKind::kReleaseHeard; }
+constexpr Activity::Kind last_of(Activity::Kind) { return Activity::Kind::kReconnecting; }
 constexpr GateMode last_of(GateMode) { return GateMode::kOff; }
 
 template <class T, template <class...> class Template>

@@ -241,7 +241,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
   }
   if (join.vote_for.count() > 0) {
     Reply reply = stay_or_go(draft, round, round.members.back());
-    reply.notice = and_also(and_also(notice, unseen), reply.notice);
+    reply.notice = and_also(notice, unseen);
     return reply;
   }
   return waits(round, member, and_also(notice, unseen));

@@ -39,7 +39,7 @@ void end_unconfirmed_sever(Draft& draft, Round& round) {
   }
   Outcome outcome;
   outcome.message = "severed by " + round.sever->actor + " (" + round.sever->reason +
-                    "), but nobody confirmed that its run has ended; look at the database, then: syzygy resolve";
+                    "), but nobody confirmed that its run has ended" + kResolveAdvice;
   if (round.last_run) {
     outcome.applier = round.last_run->party;
     outcome.token = round.last_run->token;

@@ -1,6 +1,7 @@
 // Leaving, and acknowledging a failure.
 #include "round/planted.h"
 #include "round/rules.h"
+#include "round/view.h"
 
 namespace syzygy::round {
 namespace {
@@ -51,8 +52,7 @@ void end_run(Draft& draft, Round& round, const Leave& leave) {
   }
   if (leave.finding && leave.finding->kind == Finding::Kind::kBegun && !(round.sever && PLANTED(sever_beats_begun))) {
     outcome.message = "the applier left, and step " + leave.finding->step.value +
-                      " runs outside a transaction; it was begun and not finished; look at the database, then: syzygy "
-                      "resolve";
+                      " runs outside a transaction; it was begun and not finished" + kResolveAdvice;
     return draft.conclude(round, State::kIndeterminate, std::move(outcome));
   }
   if (round.sever) {

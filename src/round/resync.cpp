@@ -311,8 +311,7 @@ void end_resync(Draft& draft) {
   if (!held->last_run || held->last_run->fenced || held->last_run->ended) return;
   Outcome outcome;
   outcome.message =
-      "the store lost what became of this round, and no fence guards its run; look at the database, then: syzygy "
-      "resolve";
+      std::string("the store lost what became of this round, and no fence guards its run") + kResolveAdvice;
   outcome.applier = held->last_run->party;
   outcome.token = held->last_run->token;
   draft.conclude(*held, State::kIndeterminate, std::move(outcome));

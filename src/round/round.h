@@ -136,11 +136,25 @@ struct Run {
   friend bool operator==(const Run&, const Run&) = default;
 };
 
+// What the applier is doing, as values. The fields after `kind` belong to kLockWait.
+struct Activity {
+  enum class Kind : std::uint8_t { kRunning, kLockWait, kNotice, kReconnecting };
+  Kind kind = Kind::kRunning;
+  std::int32_t blocker_pid = 0;  // 0: not visible
+  std::string blocker = {};      // that session, for people
+  std::uint32_t attempt = 0;     // that have timed out
+  Duration retry_in{0};          // 0: no attempt is scheduled
+  Duration waited{0};
+
+  friend bool operator==(const Activity&, const Activity&) = default;
+};
+
 struct Progress {
   std::uint32_t step_index = 0;
   StepId step;
   std::string note;
   Instant at;
+  std::optional<Activity> activity = {};  // nullopt: the client sends only `note`, or the round has ended
 
   friend bool operator==(const Progress&, const Progress&) = default;
 };

@@ -41,6 +41,9 @@ const Round* holder(const Record& record);
 bool lost_an_applier(const Event& event);
 inline constexpr std::string_view kLeaseOfApplierOver = "the lease of the applier ";  // how that event's text begins
 
+// Ends the outcome's message wherever the daemon itself declares a round INDETERMINATE. Stored records contain it.
+inline constexpr char kResolveAdvice[] = "; look at the database, then: syzygy resolve";
+
 // Of a round with a last run: "the applier eu-west", where it is known who that was.
 std::string lost_applier(const Round& round);
 

@@ -11,14 +11,6 @@
 namespace syzygy::round {
 namespace {
 
-std::string voted_text(const Record& record, const Round& round) {
-  const std::vector<PartyName> here = counted(record, round);
-  std::string names;
-  for (const PartyName& party : here) names += (names.empty() ? "" : ", ") + party.value;
-  return "voted: " + std::to_string(here.size()) + " of " + std::to_string(round.effective.parties) + " are here (" +
-         names + ")";
-}
-
 // A UUID that follows from the round's.
 RoundId next_id(const Round& ended) {
   std::string id = sha256_hex(ended.id.value + "\n" + std::to_string(ended.generation.value)).substr(0, 32);
@@ -96,7 +88,6 @@ Reply stay_or_go(Draft& draft, Round& round, Member& member) {
   }
   member.absent = true;
   reply.verdict = Verdict::kDone;
-  reply.notice = voted_text(draft.record, round);
   return reply;
 }
 
@@ -174,7 +165,6 @@ Reply on_vote(Draft& draft, const Vote& vote) {
   Reply reply;
   reply.verdict = Verdict::kDone;
   reply.round = chosen->id;
-  reply.notice = voted_text(record, *chosen);
   return reply;
 }
 

@@ -224,7 +224,8 @@ TEST(Cause, AnIndeterminateRoundNamesWhoRanItAndTheWayOut) {
   EXPECT_EQ(cause.next[0].command, "syzygy resolve --target orders --attest-stopped --as succeeded --reason \"...\"");
 }
 
-TEST(Cause, ALockNamesItsHolderAndWhatEndsIt) {
+// One party, which applies 0042 and has sent this progress.
+Played applying(const std::string& note, std::optional<round::Activity> activity = std::nullopt) {
   Played p;
   p.join("eu-west", Played::plan("0042"), 1);
   const round::Round r = p.record.rounds[0];
@@ -235,10 +236,63 @@ TEST(Cause, ALockNamesItsHolderAndWhatEndsIt) {
   confirm.fenced = true;
   confirm.finding.kind = round::Finding::Kind::kWhole;
   p.say(confirm);
-  p.say(
-      round::Progressed{r.id, r.grant->incarnation, r.grant->token, 0, StepId{"0042"},
-                        "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 300 s) holds "
-                        "one: ALTER TABLE users; attempt 7 of 60 in 4000 ms"});
+  p.say(round::Progressed{r.id, r.grant->incarnation, r.grant->token, 0, StepId{"0042"}, note, std::move(activity)});
+  return p;
+}
+
+round::Activity lock_wait(Duration waited) {
+  return {.kind = round::Activity::Kind::kLockWait,
+          .blocker_pid = 651,
+          .blocker = "session 651 (psql)",
+          .attempt = 2,
+          .retry_in = 4s,
+          .waited = waited};
+}
+
+TEST(Cause, ALockWaitIsReadFromItsValues) {
+  const Played p = applying("any wording, session 7, attempt 99", lock_wait(9s));
+  const Cause cause = p.cause();
+  EXPECT_EQ(cause.text, "eu-west applies 0042 (1 of 1) and waits for a lock that session 651 (psql) holds.");
+  EXPECT_EQ(cause.attention, Attention::kWaits);
+  EXPECT_EQ(cause.next_attempt_at, p.now + 4s);
+  EXPECT_THAT(cause.counts, ElementsAre("attempt 3"));
+  ASSERT_EQ(cause.next.size(), 1U);
+  EXPECT_THAT(cause.next[0].command, HasSubstr("pg_terminate_backend(651)"));
+  EXPECT_EQ(applying("", lock_wait(10s)).cause().attention, Attention::kNeedsSomebody);
+}
+
+TEST(Cause, ANoticeIsNeverALockWait) {
+  const Cause cause = applying("blocked by session 42", round::Activity{.kind = round::Activity::Kind::kNotice}).cause();
+  EXPECT_EQ(cause.attention, Attention::kWorks);
+  EXPECT_FALSE(cause.lock);
+  EXPECT_TRUE(cause.next.empty());
+}
+
+// Released daemons read up to version 4.
+TEST(Cause, OnlyARunningRoundWithAnActivityNeedsRecordVersionFive) {
+  EXPECT_LE(round::encode(applying("waiting for a lock").record).front(), '\x04');
+  Played p = applying("", lock_wait(1s));
+  EXPECT_EQ(round::encode(p.record).front(), '\x05');
+  EXPECT_EQ(round::decode(round::encode(p.record)), p.record);
+  round::Report report;
+  report.request = {p.record.rounds[0].grant->incarnation, 3};
+  report.round = p.record.rounds[0].id;
+  report.token = p.record.rounds[0].grant->token;
+  EXPECT_LE(round::encode(p.say(report).record).front(), '\x04');
+}
+
+TEST(Cause, TheNoteOfAReleasedClientStillGivesTheNextAttempt) {
+  const Played p = applying(
+      "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 30 s) holds one: ALTER TABLE "
+      "users; attempt 7 in 4000 ms; giving up in 4 min 50 s (--lock-patience)");
+  EXPECT_EQ(p.cause().next_attempt_at, p.now + 4s);
+  EXPECT_EQ(p.cause().attention, Attention::kNeedsSomebody);
+}
+
+TEST(Cause, TheNoteOfTheFirstReleaseNamesTheHolderAndWhatEndsIt) {
+  const Played p = applying(
+      "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 300 s) holds one: ALTER TABLE "
+      "users; attempt 7 of 60 in 4000 ms");
   const Cause cause = p.cause();
   EXPECT_EQ(
       cause.text,

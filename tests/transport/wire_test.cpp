@@ -259,6 +259,22 @@ TEST(Request, SetTargetTellsClearingFromLeavingAlone) {
                                         {zero.c_str(), "FIELD_INVALID", "pin.quorum"}});
 }
 
+TEST(Request, ProgressHasAnActivityOnlyIfItHasAKind) {
+  const auto activity = [](const std::string& progress) {
+    const auto command = to_command(parse<v1::ProgressRequest>("progress { " + progress + " }"));
+    return std::get<round::Progressed>(command.value().command).activity;
+  };
+  using Kind = round::Activity::Kind;
+  EXPECT_EQ(activity("note: 'waiting for a lock'"), std::nullopt);
+  EXPECT_EQ(activity("kind: KIND_NOTICE blocker { pid: 7 }"), round::Activity{.kind = Kind::kNotice});
+  EXPECT_EQ(activity("kind: 99"), round::Activity{.kind = Kind::kRunning});
+  EXPECT_EQ(activity("kind: KIND_LOCK_WAIT blocker { pid: 7 holder: 'psql' } attempt: 2 retry_in { seconds: 1 } "
+                     "waited { seconds: 3 }"),
+            (round::Activity{Kind::kLockWait, 7, "psql", 2, Duration{1'000}, Duration{3'000}}));
+  expect_refused<v1::ProgressRequest>(
+      {{"progress { kind: KIND_LOCK_WAIT waited { seconds: -1 } }", "DURATION_INVALID", "progress.waited"}});
+}
+
 TEST(Request, Barriers) {
   const auto enter = to_command(parse<v1::EnterRequest>(
       "namespace: 'n' quorum: 3 party: 'p' incarnation: 'i' lease { seconds: 5 } wait { seconds: 30 }"));

@@ -362,14 +362,45 @@ Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
   return TargetCommand{request.target(), std::move(confirm)};
 }
 
+namespace {
+
+Result<std::optional<round::Activity>> activity_of(const v1::StepProgress& progress) {
+  using Kind = round::Activity::Kind;
+  switch (progress.kind()) {
+    case v1::StepProgress::KIND_UNSPECIFIED:
+      return std::nullopt;
+    case v1::StepProgress::KIND_NOTICE:
+      return round::Activity{.kind = Kind::kNotice};
+    case v1::StepProgress::KIND_RECONNECTING:
+      return round::Activity{.kind = Kind::kReconnecting};
+    case v1::StepProgress::KIND_LOCK_WAIT:
+      break;
+    default:  // including the kinds of newer clients: progress is only displayed, so it is not worth a refusal
+      return round::Activity{.kind = Kind::kRunning};
+  }
+  SYZYGY_READ(retry_in, to_duration(progress.retry_in(), "progress.retry_in"));
+  SYZYGY_READ(waited, to_duration(progress.waited(), "progress.waited"));
+  // The advice for a negative pid would name no session.
+  return round::Activity{.kind = Kind::kLockWait,
+                         .blocker_pid = std::max(progress.blocker().pid(), 0),
+                         .blocker = progress.blocker().holder(),
+                         .attempt = progress.attempt(),
+                         .retry_in = retry_in,
+                         .waited = waited};
+}
+
+}  // namespace
+
 Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
   if (!request.has_progress()) return missing("progress", "it says which step the applier is at");
+  SYZYGY_READ(activity, activity_of(request.progress()));
   return TargetCommand{request.target(), round::Progressed{.round = RoundId(request.round_id()),
                                                            .incarnation = IncarnationId(request.incarnation()),
                                                            .token = Token(request.token()),
                                                            .step_index = request.progress().step_index(),
                                                            .step = StepId(request.progress().step_id()),
-                                                           .note = request.progress().note()}};
+                                                           .note = request.progress().note(),
+                                                           .activity = std::move(activity)}};
 }
 
 Result<TargetCommand> to_command(const v1::ReportRequest& request) {

@@ -182,6 +182,31 @@ void write(const api::Cause& cause, v1::Cause* message) {
   }
 }
 
+v1::StepProgress::Kind kind_of(round::Activity::Kind kind) {
+  switch (kind) {
+    case round::Activity::Kind::kRunning:
+      break;
+    case round::Activity::Kind::kLockWait:
+      return v1::StepProgress::KIND_LOCK_WAIT;
+    case round::Activity::Kind::kNotice:
+      return v1::StepProgress::KIND_NOTICE;
+    case round::Activity::Kind::kReconnecting:
+      return v1::StepProgress::KIND_RECONNECTING;
+  }
+  return v1::StepProgress::KIND_RUNNING;
+}
+
+void fill_activity(const round::Activity& activity, v1::StepProgress* message) {
+  message->set_kind(kind_of(activity.kind));
+  if (activity.blocker_pid != 0 || !activity.blocker.empty()) {
+    message->mutable_blocker()->set_pid(activity.blocker_pid);
+    message->mutable_blocker()->set_holder(activity.blocker);
+  }
+  message->set_attempt(activity.attempt);
+  if (activity.retry_in.count() > 0) *message->mutable_retry_in() = to_proto(activity.retry_in);
+  if (activity.waited.count() > 0) *message->mutable_waited() = to_proto(activity.waited);
+}
+
 static_assert(v1::ATTENTION_NEEDS_SOMEBODY == static_cast<int>(api::Attention::kNeedsSomebody));
 static_assert(v1::ATTENTION_QUIET == static_cast<int>(api::Attention::kQuiet));
 
@@ -230,6 +255,7 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
     progress->set_step_id(r.progress->step.value);
     progress->set_note(r.progress->note);
     *progress->mutable_at() = to_proto(r.progress->at);
+    if (r.progress->activity) fill_activity(*r.progress->activity, progress);
   }
   if (r.outcome) write(r, *r.outcome, message->mutable_outcome());
   if (r.sever) message->set_sever_reason(r.sever->reason);
