@@ -10,7 +10,7 @@ syzygy_library(syzygy_migration_rules ignore.cpp linter.cpp locks.cpp own_words.
   new_check.cpp new_foreign_key.cpp new_unique.cpp no_lock_timeout.cpp no_way_back.cpp not_in_transaction.cpp
   not_on_partitioned.cpp not_understood.cpp overwritten_data.cpp partitioned.cpp primary_key_scan.cpp
   refresh_materialized_view.cpp reindex.cpp rename_column.cpp rename_enum_value.cpp rename_routine_or_type.cpp
-  rename_table.cpp rename_view.cpp replaced.cpp revoke.cpp rewrite_type.cpp row_security.cpp serial_column.cpp
+  rename_table.cpp rename_view.cpp replaced.cpp revoke.cpp rewrite_type.cpp row_security.cpp rows_hidden_by_policy.cpp serial_column.cpp
   serial_key.cpp set_access_method.cpp set_logged.cpp set_not_null.cpp set_not_null_scan.cpp set_tablespace.cpp
   stage_ambiguous.cpp timestamp_without_zone.cpp transaction_control.cpp truncate.cpp unique_scan.cpp
   unnamed_constraint.cpp unreadable.cpp unused_ignore.cpp unverified_swap.cpp update_everything.cpp vacuum_full.cpp validate_at_once.cpp

@@ -403,6 +403,10 @@ class File {
       subject.utc = is_utc(action.new_name);
       if (action.part != kSetLocal) stays_utc_ = subject.utc;
     }
+    if (action.kind == ActionKind::kSession && (action.note == "row_security" || action.note == kResetsAll)) {
+      subject.row_security_off = action.new_name == "off" || action.new_name == "false" || action.new_name == "0";
+      if (action.part != kSetLocal) row_security_stays_off_ = subject.row_security_off;
+    }
     if (action.kind == ActionKind::kBegin) subject.in_transaction = true;
     if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) {
       subject.in_transaction = !subject.as_written;
@@ -418,6 +422,7 @@ class File {
   void end_transaction(Subject& subject) const {
     subject.held = LockMode::kNone;
     subject.utc = stays_utc_;
+    subject.row_security_off = row_security_stays_off_;
   }
 
   static void hold(LockMode lock, const ObjectName& table, Subject& subject) {
@@ -545,7 +550,8 @@ class File {
   std::vector<Ignore> file_ignores_;
   std::vector<Finding> findings_;
   std::map<std::string, int> repeats_;
-  bool stays_utc_ = false;  // by a SET without LOCAL
+  bool stays_utc_ = false;               // by a SET without LOCAL
+  bool row_security_stays_off_ = false;  // likewise
   Report found_;
   struct Told {
     const Rule* rule;

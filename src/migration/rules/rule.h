@@ -136,6 +136,7 @@ struct Subject {
   bool in_body = false;             // the action stands in a DO block or in a function that is called
   bool assume_required = false;     // see LintOptions
   std::vector<std::string> enum_values = {};  // that earlier statements of the file have added
+  bool row_security_off = false;              // set by an earlier statement of the file: hidden rows are then an error
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }

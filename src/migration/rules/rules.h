@@ -78,6 +78,7 @@ extern const Rule kDropCascade;
 extern const Rule kDroppedData;
 extern const Rule kNoWayBack;
 extern const Rule kOverwrittenData;
+extern const Rule kRowsHiddenByPolicy;
 extern const Rule kTruncate;
 extern const Rule kUnverifiedSwap;
 extern const Rule kCharColumn;

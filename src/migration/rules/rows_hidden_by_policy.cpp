@@ -1,0 +1,51 @@
+#include "migration/rules/rules.h"
+#include "migration/rules/words.h"
+
+namespace syzygy {
+namespace {
+
+void check_rows_hidden_by_policy(const Action& action, const Subject& subject, Report& report) {
+  if (action.kind != ActionKind::kUpdate && action.kind != ActionKind::kDelete) return;
+  const KnownTable* table = subject.schema.find_table(action.object);
+  if (table == nullptr || !table->row_security || !table->forces_row_security || subject.row_security_off) return;
+  report.add((action.kind == ActionKind::kUpdate ? "updates " : "deletes from ") + describe(action.object) +
+             ", which has forced row-level security: rows that its policies hide are skipped without an error");
+}
+
+}  // namespace
+
+const Rule kRowsHiddenByPolicy{
+    .id = "rows-hidden-by-policy",
+    .title = "Row-level security hides rows from an UPDATE or DELETE",
+    .group = HazardGroup::kLosesData,
+    .severity = Severity::kWarning,
+    .tables = Tables::kAny,
+    .triggers =
+        "UPDATE, DELETE or MERGE on a table with FORCE ROW LEVEL SECURITY, unless the file first sets row_security to "
+        "off.",
+    .why =
+        "Forced policies also apply to the table's owner. Unless the role is a superuser or has BYPASSRLS, the "
+        "statement skips the rows that the policies hide, and the migration is recorded as applied.",
+    .safe = R"sql(-- an error instead of skipped rows; use a role with BYPASSRLS to change all of them
+SET row_security = off;
+UPDATE orders SET note = 'x' WHERE id < 10000;)sql",
+    .fires =
+        {{.sql = "SET ROLE clerk; UPDATE orders SET note = 'changed' WHERE id < 10; RESET ROLE",
+          .before = R"sql(ALTER TABLE orders OWNER TO clerk;
+ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY)sql",
+          .seen = "SELECT relforcerowsecurity AND NOT EXISTS (SELECT FROM orders WHERE note = 'changed') FROM pg_class "
+                  "WHERE oid = 'orders'::regclass"},
+         {.sql = "DELETE FROM orders WHERE id < 10",
+          .before = "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"},
+         {.sql = "SET row_security = off; RESET row_security; DELETE FROM orders WHERE id < 10",
+          .before = "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"}},
+    .silent = {{.sql = "DELETE FROM orders WHERE id < 10", .before = "ALTER TABLE orders ENABLE ROW LEVEL SECURITY"},
+               {.sql = "DELETE FROM orders WHERE id < 10", .before = "ALTER TABLE orders FORCE ROW LEVEL SECURITY"},
+               {.sql = "SET row_security = off; DELETE FROM orders WHERE id < 10",
+                .before = "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"},
+               {.sql = "ALTER TABLE orders NO FORCE ROW LEVEL SECURITY; DELETE FROM orders WHERE id < 10",
+                .before = "ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"}},
+    .check = check_rows_hidden_by_policy,
+};
+
+}  // namespace syzygy
