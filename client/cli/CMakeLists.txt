@@ -7,7 +7,7 @@ target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE 
 syzygy_library(syzygy_cli
   audit.cpp awaited.cpp break_glass.cpp check.cpp child.cpp commands.cpp convert.cpp doctor.cpp driver.cpp ending.cpp exec.cpp exit_codes.cpp guard.cpp history.cpp
   json.cpp line_diff.cpp migrate.cpp migrations.cpp narrator.cpp operator.cpp plan.cpp
-  presence.cpp retyped.cpp sidecar.cpp sidecar_machine.cpp split.cpp status.cpp target_command.cpp vote.cpp wait.cpp words.cpp
+  presence.cpp progress.cpp retyped.cpp sidecar.cpp sidecar_machine.cpp split.cpp status.cpp target_command.cpp vote.cpp wait.cpp words.cpp
   lint/catalogue.cpp lint/directory.cpp lint/explain.cpp lint/git.cpp lint/lint.cpp lint/output.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url

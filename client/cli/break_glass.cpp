@@ -2,15 +2,16 @@
 // excludes.
 #include <fmt/format.h>
 
-#include <stop_token>
+#include <utility>
 
 #include "applier/compare.h"
 #include "client/cli/commands.h"
 #include "client/cli/driver.h"
 #include "client/cli/exit_codes.h"
 #include "client/cli/migrations.h"
-#include "client/cli/signal_token.h"
-#include "client/cli/words.h"
+#include "client/cli/plan.h"
+#include "client/cli/progress.h"
+#include "migration/plan/stage_order.h"
 
 namespace syzygy::cli {
 namespace {
@@ -20,30 +21,49 @@ int left(const Context& context) {
               "stopped on a signal; the step that was running is rolled back");
 }
 
-int apply_all(const Context& context, Migrations& migrations, const MigrationPlan& plan, const migration::RunInfo& run,
-              const migration::OnProgress& say, const std::stop_token& stop) {
-  for (std::size_t i = 0; i < plan.steps.size(); ++i) {
-    const PlannedStep& step = plan.steps[i];
-    auto result = migrations.target().apply_step(run, step, {i + 1 == plan.steps.size()}, say, stop);
-    if (const auto* applied = std::get_if<migration::Applied>(&result)) {
-      context.narrator.say(fmt::format("applied {} ({})", step.step.id.value, duration_text(applied->took)));
-      continue;
-    }
-    if (const auto* failed = std::get_if<migration::StepFailed>(&result))
-      return fail(context, kExitFailed, migrations.in_its_words(failed->message));
-    if (const auto* changed = std::get_if<migration::Changed>(&result))
-      return fail(context, kExitFailed, changed->detail);
-    if (std::holds_alternative<migration::FencedOut>(result)) {
-      return fail(context, kExitFailed,
-                  "another run claimed the target; nothing of step " + step.step.id.value + " was applied");
-    }
-    if (std::holds_alternative<migration::Cancelled>(result)) return left(context);
-    return fail(context, kExitIndeterminate,
-                "the connection was lost during step " + step.step.id.value + " (" +
-                    std::get<migration::Lost>(result).error.message +
-                    "); the run is over: look with syzygy history, then run again");
+// Prints how a run has ended, unless it succeeded, and gives the exit code.
+struct ExitCodeOf {
+  const Context& context;
+  const Migrations& migrations;
+  std::string step;  // at which it ended
+
+  int operator()(const migration::Completed&) const { return kExitOk; }
+  int operator()(const migration::Changed& changed) const { return fail(context, kExitFailed, changed.detail); }
+  int operator()(const migration::FencedOut&) const {
+    return fail(context, kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
   }
-  return kExitOk;
+  int operator()(const migration::StepFailed& failed) const {
+    return fail(context, kExitFailed, migrations.in_its_words(failed.message));
+  }
+  int operator()(const migration::Cancelled&) const { return left(context); }
+  int operator()(const migration::NotPending&) const {
+    return fail(context, kExitFailed, "step " + step + " is no longer pending; rerun this command");
+  }
+  int operator()(const migration::ConnectionUnstable& unstable) const {
+    return fail(context, kExitFailed, unstable_text(step, unstable));
+  }
+  int operator()(const migration::PartlyApplied&) const {
+    return fail(context, kExitIndeterminate,
+                partly_applied_text(step) +
+                    ". Inspect the database. If the step is complete, run syzygy history adopt " + "--at " + step +
+                    "; if it can run again, run syzygy history repair " + step);
+  }
+  int operator()(const migration::Unsettled& unsettled) const {
+    return fail(context, kExitIndeterminate,
+                unsettled_text(step, unsettled.why ? unsettled.why->message : "stopped on a signal"));
+  }
+};
+
+int apply_all(const Context& context, Migrations& migrations, const MigrationPlan& plan, migration::RunInfo run) {
+  migration::RunRequest request;
+  request.run = std::move(run);
+  request.plan = plan.plan.steps;
+  request.pending = plan.steps;
+  request.settle_max = database_wait_limit(context.settings);
+  const migration::RunSummary summary = migration::apply_steps(
+      migrations.target(), request, narrating_observer(context.narrator, plan.plan), context.quit);
+  const std::string step = summary.index < plan.steps.size() ? plan.steps[summary.index].step.id.value : "";
+  return std::visit(ExitCodeOf{context, migrations, step}, summary.ending);
 }
 
 }  // namespace
@@ -57,10 +77,11 @@ int run_break_glass(const Context& context) {
   if (auto prepared = migrations.target().prepare(); !prepared)
     return fail(context, kExitDatabase, prepared.error().message);
   // Looked at and let go: what is applied is planned anew, and both may be large.
-  if (const auto looked = migrations.look(); !looked) {
+  if (const auto looked = migrations.look_before_applying(); !looked) {
     return fail(context, plan_exit_code(looked.error()), looked.error().message);
   } else if (looked->plan.steps.empty()) {
-    context.narrator.say("nothing to do: no migration is pending");
+    const std::string other_stage = other_stage_pending(looked->plan);
+    context.narrator.say(other_stage.empty() ? "nothing to do: no migration is pending" : other_stage);
     return kExitOk;
   }
 
@@ -71,10 +92,8 @@ int run_break_glass(const Context& context) {
   request.reason = s.reason;
   request.attest_stopped = s.attest_stopped;
   request.policy = s.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
-  const auto say = [&](const migration::Progress& p) {
-    using Kind = migration::Progress::Kind;
-    if (p.kind != Kind::kStatement && p.kind != Kind::kWorking) context.narrator.say(p.text);
-  };
+  request.wait_max = database_wait_limit(s);
+  const auto say = [&](const migration::Progress& progress) { narrate(context.narrator, "", progress); };
   context.narrator.warn(
       "breaking the glass: this process applies alone, without the daemon; every other run of the target waits");
   auto begun = migrations.target().break_glass_begin(request, say, context.quit);
@@ -90,6 +109,7 @@ int run_break_glass(const Context& context) {
   };
   auto plan = migrations.plan(started.snapshot);
   if (!plan) return give_up(kExitPlan, plan.error().message);
+  if (auto ordered = check_stage_order(*plan); !ordered) return give_up(kExitPlan, ordered.error().message);
   for (const PlannedStep& step : plan->steps) {
     if (const auto* mark = migration::unfinished(started.snapshot, step.step.id)) {
       return give_up(kExitIndeterminate, migration::left_unfinished(*mark) + ". Nothing was applied.");
@@ -111,7 +131,7 @@ int run_break_glass(const Context& context) {
   run.who = "break-glass: " + request.who;
   run.first_deployment = !plan->beginning.empty() && plan->plan.stage == PlanStage::kAll;
   run.directory = migrations.known();
-  const int code = apply_all(context, migrations, *plan, run, say, context.quit);
+  const int code = apply_all(context, migrations, *plan, std::move(run));
   if (auto ended = migrations.target().break_glass_end(); !ended && code == kExitOk) {
     return fail(context, kExitIndeterminate, ended.error().message);
   }

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdlib>
 #include <fstream>
@@ -391,6 +392,10 @@ SessionOptions session_options(const Settings& settings) {
   options.client_version = kVersion;
   options.release = settings.release;
   return options;
+}
+
+Duration time_left(const Session& session) {
+  return std::max(std::chrono::duration_cast<Duration>(session.deadline() - BootClock::now()), Duration{0});
 }
 
 Ended drive(Session& session, Runner& runner, const Context& context) {

@@ -26,8 +26,8 @@ struct RunReported {
 // It was stopped, and its session has ended: somebody else may go on.
 struct RunLeft {
   std::string reason;
-  v1::Finding finding;
-  int signal = 0;  // what it was stopped on, if by a signal
+  std::optional<v1::Finding> finding;  // nullopt: the target could not be read
+  int signal = 0;                      // what it was stopped on, if by a signal
 };
 // Nobody can tell here how it ended. The daemon finds out by the lease, the next claim by looking.
 struct RunLost {
@@ -69,6 +69,9 @@ struct Ended {
 Ended drive(Session& session, Runner& runner, const Context& context);
 
 SessionOptions session_options(const Settings& settings);
+
+// Until --timeout is over; 0 once it is.
+Duration time_left(const Session& session);
 
 // Tells the last line, and writes --result. Gives the exit code (a result file that cannot be written is a warning).
 int finish(const Ended& ended, Narrator& narrator, const Settings& settings);

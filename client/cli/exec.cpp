@@ -1,7 +1,9 @@
 // syzygy exec: any command, once, when every cluster is there.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <limits>
 
 #include "base/kill_point.h"
 #include "base/name.h"
@@ -11,6 +13,7 @@
 #include "client/cli/driver.h"
 #include "client/cli/exit_codes.h"
 #include "client/cli/migrations.h"
+#include "client/cli/progress.h"
 #include "client/cli/stop_watch.h"
 #include "client/cli/words.h"
 
@@ -62,11 +65,13 @@ class ExecRunner : public Runner {
     request.incarnation = session_->incarnation();
     request.round = RoundId{elected.round.id()};
     request.fenced = false;
+    request.wait_max = time_left(*session_);
     const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
     std::string told;
     const auto say = [&](const migration::Progress& p) {
-      tell(p.text);
-      if (p.text != told) context_.narrator.say(p.text);
+      if (p.kind != migration::Progress::Kind::kWarning)
+        session_->progress(to_proto(context_.settings.plan_hash, 0, p));
+      if (p.text != told) narrate(context_.narrator, "", p);
       told = p.text;
     };
     auto result = target_->claim(request, say, stop.token());
@@ -105,6 +110,7 @@ class ExecRunner : public Runner {
       if (!more) return failed("the command was not started: " + more.error().message, kExitFailed);
       environment.insert(environment.end(), more->begin(), more->end());
     }
+    if (s.child_lock_timeout.count() > 0) add_lock_timeout(environment);
     Child child;
     SYZYGY_KILL_POINT("applier.before_step");
     // This process may have stood still since it was told to run: nothing is started under a token that is lost.
@@ -117,7 +123,9 @@ class ExecRunner : public Runner {
                     code);
     }
     context_.narrator.say(fmt::format("running {} (pid {})", s.child.front(), child.pid()));
-    tell("runs " + s.child.front());
+    migration::Progress started;
+    started.text = "runs " + s.child.front();
+    session_->progress(to_proto(s.plan_hash, 0, started));
     const BootTime until = s.apply_timeout.count() > 0 ? BootClock::now() + s.apply_timeout : BootTime::max();
     while (!child.ended_within(kTurn)) {
       context_.narrator.tick();
@@ -169,8 +177,8 @@ class ExecRunner : public Runner {
     RunLeft clean;
     clean.signal = context_.stop.signal();
     clean.reason = std::move(reason);
-    clean.finding.set_kind(v1::Finding::KIND_UNKNOWN);
-    clean.finding.set_sessions_gone(true);
+    clean.finding.emplace().set_kind(v1::Finding::KIND_UNKNOWN);
+    clean.finding->set_sessions_gone(true);
     return clean;
   }
 
@@ -195,11 +203,18 @@ class ExecRunner : public Runner {
     return report;
   }
 
-  void tell(const std::string& note) {
-    v1::StepProgress progress;
-    progress.set_step_id(context_.settings.plan_hash);
-    progress.set_note(note);
-    session_->progress(progress);
+  void add_lock_timeout(std::vector<std::pair<std::string, std::string>>& environment) const {
+    const std::string option = fmt::format("-c lock_timeout={}", context_.settings.child_lock_timeout.count());
+    const auto set = std::ranges::find(environment, "PGOPTIONS", &std::pair<std::string, std::string>::first);
+    if (set != environment.end()) {
+      set->second += " " + option;
+    } else if (target_ == nullptr) {
+      const char* inherited = std::getenv("PGOPTIONS");
+      environment.emplace_back("PGOPTIONS", inherited == nullptr ? option : inherited + (" " + option));
+    } else {
+      context_.narrator.warn("--lock-timeout has no effect on " + target_->describe() +
+                             ": it needs a direct connection to PostgreSQL, without a pooler");
+    }
   }
 
   const Context& context_;
@@ -242,6 +257,8 @@ int run_exec(const Context& context) {
   }
   if (s.pre_deploy && s.post_deploy)
     return fail(context, kExitUsage, "--pre-deploy and --post-deploy exclude each other");
+  if (s.child_lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
+    return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
   std::unique_ptr<migration::Target> target;
   if (!s.database.empty()) {
     auto opened = migration::open_target(s.database, target_options(context));

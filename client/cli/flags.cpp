@@ -79,6 +79,10 @@ CLI::Option* Flags::each(const std::string& flag, std::vector<std::string>& valu
 }
 
 CLI::Option* Flags::duration(const std::string& flag, Duration& value, const std::string& help) {
+  return keep(flag, duration_argument(flag, value, help));
+}
+
+CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, const std::string& help) {
   CLI::Option* option = app_->add_option_function<std::string>(
       flag,
       [&value, flag](const std::string& text) {
@@ -92,7 +96,7 @@ CLI::Option* Flags::duration(const std::string& flag, Duration& value, const std
         value = *parsed;
       },
       help);
-  return keep(flag, option->type_name("DURATION"));
+  return option->type_name("DURATION");
 }
 
 std::string Flags::fill(const std::function<const char*(const std::string&)>& environment,
@@ -192,6 +196,13 @@ void add_database(Flags& flags, Settings& s) {
   flags.text("--database", s.database, "postgresql://user@host/db or sqlite:///path/file.db");
   flags.text("--application,--app", s.application, "Which application's schema in that database")
       ->capture_default_str();
+}
+void add_replicas(Flags& flags, Settings& s) {
+  flags
+      .each("--replica", s.replicas,
+            "A standby of --database: check its locks before locking, and wait for its replay before reporting "
+            "success; repeatable")
+      ->type_name("URL");
 }
 void add_directory(Flags& flags, Settings& s) {
   flags.text("--dir", s.dir, "The migrations directory");

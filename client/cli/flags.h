@@ -38,6 +38,9 @@ class Flags {
   CLI::Option* each(const std::string& flag, std::vector<std::string>& values, const std::string& help);
   CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help);
 
+  // Only on the command line, for a flag whose variable and key already configure another command.
+  CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
+
   // Fills what the command line left open. Returns what is wrong, or nothing.
   std::string fill(const std::function<const char*(const std::string&)>& environment, const Configured& configured);
 
@@ -70,6 +73,7 @@ void add_party(Flags& flags, Settings& s);
 void add_round(Flags& flags, Settings& s);  // who, with whom, and for how long
 void add_vote(Flags& flags, Settings& s);
 void add_database(Flags& flags, Settings& s);
+void add_replicas(Flags& flags, Settings& s);
 void add_directory(Flags& flags, Settings& s);
 void add_dialect(Flags& flags, Settings& s);
 void add_stages(Flags& flags, Settings& s);

@@ -119,8 +119,12 @@ void declare_resolve(CLI::App& app, Commands& commands, Settings& s) {
       add_command(commands, app, "resolve", "Say how an INDETERMINATE round ended, after having looked");
   add_target(*flags, s);
   add_database(*flags, s);
+  add_directory(*flags, s);
   flags->text("--round", s.round, "The round [the INDETERMINATE one]");
-  flags->one_of("--as", s.verdict, "How it ended, where the target itself does not say", {"succeeded", "failed"});
+  flags->one_of("--as", s.verdict,
+                "How it ended, if the database does not show it. succeeded: record the interrupted step as applied; "
+                "failed: let it run again",
+                {"succeeded", "failed"});
   flags->number("--revision", s.revision, "The target's revision that you saw [the present one]");
   flags->yes("--attest-stopped", s.attest_stopped, "I made sure that processes and sessions of the lost run are gone");
   flags->yes("--attest-database-gone", s.attest_database_gone, "The database no longer exists");
@@ -132,6 +136,7 @@ void declare_doctor(CLI::App& app, Commands& commands, Settings& s) {
   add_target(*flags, s);
   flags->text("--party", s.party, "The name of this cluster");
   add_database(*flags, s);
+  add_replicas(*flags, s);
   add_directory(*flags, s);
   add_daemon(*flags, s);
   add_output(*flags, s);

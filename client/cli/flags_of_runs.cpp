@@ -9,6 +9,7 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
       add_command(commands, app, "migrate", "Gather the clusters, apply what is pending once, release everybody");
   add_round(*flags, s);
   add_database(*flags, s);
+  add_replicas(*flags, s);
   add_directory(*flags, s);
   add_daemon(*flags, s);
   add_output(*flags, s);
@@ -20,7 +21,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   flags->duration("--lock-timeout", s.lock_timeout,
                   "How long a statement may wait for a lock before the transaction is retried [500ms]");
   flags->duration("--lock-patience", s.lock_patience,
-                  "How long a step goes on without a lock that others hold before it fails; 0: no limit [5m]");
+                  "How long a step waits for its locks before it fails; also limits the wait for an earlier applier's "
+                  "session or a lost database. 0: no limit [5m]");
   flags->duration("--yield-after", s.yield_after,
                   "Stop a statement behind which sessions wait for longer than this, and try again [never]");
   flags->duration("--apply-timeout", s.apply_timeout, "Stop an apply that runs longer [no limit]");
@@ -50,7 +52,9 @@ void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--checked", s.checked, "I know by myself that this is pending");
   flags
       ->one_of("--on-applier-lost", s.on_applier_lost,
-               "When the process that runs it is lost: stop, or retry elsewhere", {"stop", "retry"})
+               "When the process that runs it is lost: stop, or retry elsewhere. A retry can repeat non-transactional "
+               "work that was already committed",
+               {"stop", "retry"})
       ->capture_default_str();
   flags
       ->one_of("--mode", s.mode,
@@ -59,6 +63,9 @@ void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
                {"settings", "reject", "require"})
       ->capture_default_str();
   flags->duration("--apply-timeout", s.apply_timeout, "Stop a command that runs longer [no limit]");
+  flags->duration_argument("--lock-timeout", s.child_lock_timeout,
+                           "Set PostgreSQL's lock_timeout for the command through PGOPTIONS; a statement that waits "
+                           "longer fails and is not retried. Not read from the environment or syzygy.toml [not set]");
   sub->add_option("command", s.child, "The command and its arguments, after --")->required();
   sub->positionals_at_end();
 }

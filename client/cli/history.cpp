@@ -4,6 +4,9 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
+
+#include "applier/compare.h"
 #include "client/cli/commands.h"
 #include "client/cli/exit_codes.h"
 #include "client/cli/json.h"
@@ -94,6 +97,25 @@ int of_daemon(const Context& context) {
   }
 }
 
+// If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
+// migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
+Result<bool> record_interrupted(const Settings& settings, Migrations& migrations, const StepId& at) {
+  const auto looked = migrations.look();
+  if (!looked || looked->snapshot.applied.empty()) return false;
+  const migration::BegunStep* mark = migration::unfinished(looked->snapshot, at);
+  const std::vector<Step>& pending = looked->plan.plan.steps;
+  const auto step = std::ranges::find_if(pending, [&](const Step& one) { return same_id(one.id, at); });
+  if (mark == nullptr || step == pending.end() || mark->direction != step->direction) return false;
+  migration::RunInfo run;
+  run.round = mark->round;
+  run.token = mark->token;
+  run.who = actor_of(settings);
+  run.directory = migrations.known();
+  const auto recorded = migrations.target().record_begun(run, *step, false, settings.reason);
+  if (!recorded) return std::unexpected(recorded.error());
+  return true;
+}
+
 int adopt(const Context& context) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
@@ -104,6 +126,12 @@ int adopt(const Context& context) {
     return fail(context, kExitDatabase, prepared.error().message);
   std::optional<StepId> at;
   if (!s.at.empty()) at = StepId{s.at};
+  const auto recorded = at ? record_interrupted(s, *opened, *at) : false;
+  if (!recorded) return fail(context, plan_exit_code(recorded.error()), recorded.error().message);
+  if (*recorded) {
+    fmt::print("adopted 1 migration from --at {}\n", s.at);
+    return kExitOk;
+  }
   const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
   if (!adopted) return fail(context, plan_exit_code(adopted.error()), adopted.error().message);
   const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };

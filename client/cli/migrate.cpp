@@ -1,5 +1,5 @@
 // syzygy migrate: the native applier, and --plan.
-#include <fmt/format.h>
+#include <algorithm>
 
 #include "applier/compare.h"
 #include "base/kill_point.h"
@@ -10,22 +10,13 @@
 #include "client/cli/exit_codes.h"
 #include "client/cli/migrations.h"
 #include "client/cli/plan.h"
+#include "client/cli/progress.h"
 #include "client/cli/retyped.h"
 #include "client/cli/stop_watch.h"
 #include "client/cli/words.h"
-#include "db/pacing.h"
 
 namespace syzygy::cli {
 namespace {
-
-std::string whole_name(const PlannedStep& step) {
-  return step.step.id.value + (step.name.empty() ? "" : "_" + step.name);
-}
-
-constexpr std::chrono::hours kSettleMax{24};
-constexpr int kLossesMax = 5;  // connections that one step may cost: it may be what ends them
-constexpr Duration kLossPauseMin{200};
-constexpr Duration kLossPauseMax{5'000};
 
 class NativeRunner : public Runner {
  public:
@@ -34,11 +25,7 @@ class NativeRunner : public Runner {
   void attach(Session& session) { session_ = &session; }
 
   Result<Pending> read_pending(ReadCause cause) override {
-    auto looked = migrations_.look();
-    if (looked && looked->snapshot.id.empty()) {  // made anew since this process began
-      if (auto prepared = migrations_.target().prepare(); !prepared) return std::unexpected(prepared.error());
-      looked = migrations_.look();
-    }
+    auto looked = migrations_.look_before_applying();
     if (!looked) return std::unexpected(looked.error());
     if (const std::string why = why_everything(context_.settings, looked->plan);
         cause == ReadCause::kFirst && !why.empty()) {
@@ -46,6 +33,8 @@ class NativeRunner : public Runner {
     }
     auto identity = migrations_.target().identity(looked->snapshot);
     if (!identity) return std::unexpected(identity.error());
+    named_ = looked->snapshot.target == context_.settings.target;
+    other_stage_ = other_stage_pending(looked->plan);
     for (const Step& step : looked->plan.plan.steps) {
       if (step.stage == Stage::kUnknown) last_unknown_ = step.id;
     }
@@ -67,8 +56,9 @@ class NativeRunner : public Runner {
     return Arrival{missing->value, identity && identity->standby};
   }
 
-  // A daemon of 0.1.0 knows no unknown stage, and says so in words that are the API's: here is what to do.
   void explain(Ended& ended) const {
+    if (ended.outcome == "nothing_pending" && !other_stage_.empty()) ended.message = other_stage_;
+    // A daemon of 0.1.0 knows no unknown stage, and says so in words that are the API's: here is what to do.
     if (last_unknown_.empty() || !ended.message.contains(".stage has the value 4, which this daemon does not know"))
       return;
     ended.message =
@@ -78,7 +68,7 @@ class NativeRunner : public Runner {
         ", which says that up to there no stage is asked for";
   }
 
-  std::optional<Error> joined() override { return bind(migrations_.target()); }
+  std::optional<Error> joined() override { return named_ ? std::nullopt : bind(migrations_.target()); }
   [[nodiscard]] std::optional<Error> barred() const override { return barred_; }
 
   Claimed claim(const happening::Elected& elected) override {
@@ -88,6 +78,11 @@ class NativeRunner : public Runner {
       claimed.reason = std::move(why);
       return claimed;
     };
+    // The tables may have an older layout, which is enough for reading.
+    if (auto prepared = migrations_.target().prepare(); !prepared) {
+      if (prepared.error().code != ErrorCode::kUnavailable) barred_ = prepared.error();
+      return decline(prepared.error().message);
+    }
     const auto fencing = migrations_.target().fencing();
     if (!fencing) return decline(fencing.error().message);
     fenced_ = true;
@@ -102,8 +97,10 @@ class NativeRunner : public Runner {
     request.fenced = fenced_;
     request.policy = context_.settings.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate
                                                                  : migration::BlockedPolicy::kWait;
+    request.wait_max = std::min(database_wait_limit(context_.settings), time_left(*session_));
     const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
-    auto result = migrations_.target().claim(request, progress_of({}, 0), stop.token());
+    const auto on_progress = [this](const migration::Progress& progress) { report({}, 0, progress); };
+    auto result = migrations_.target().claim(request, on_progress, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
       if (error->reason == "TARGET_NAME_DIFFERS" || error->metadata.contains("read_only")) barred_ = *error;
       return decline(error->message);
@@ -137,188 +134,161 @@ class NativeRunner : public Runner {
 
   RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override {
     const Plan plan = from_proto(TargetName{context_.settings.target}, round.plan());
-    migration::RunInfo info;
+    migration::RunRequest request;
+    migration::RunInfo& info = request.run;
     info.round = RoundId{round.id()};
     info.token = token;
     info.incarnation = session_->incarnation();
     info.who = context_.settings.party + " (" + actor_of(context_.settings) + ")";
     info.first_deployment = first_deployment_;
     info.directory = migrations_.known();
+    request.plan = plan.steps;
+    request.from = from_step;
+    request.pending = steps_;
+    request.settle_max = database_wait_limit(context_.settings);
+
+    migration::RunObserver observer = narrating_observer(context_.narrator, plan);
+    observer.on_step = [&](std::size_t index) {
+      session_->progress(to_proto(plan.steps[index].id.value, index, migration::Progress{}));
+    };
+    observer.on_progress = [&](std::size_t index, const migration::Progress& progress) {
+      report(plan.steps[index].id.value, index, progress);
+    };
     const StopWatch stop(*session_, context_.settings.apply_timeout, fenced_ ? heeded_by_fenced : heeded_by_unfenced);
-    bool outcome_stands = false;
-    for (std::size_t i = from_step; i < plan.steps.size(); ++i) {
-      const PlannedStep* step = find(plan.steps[i]);
-      if (step == nullptr) {
-        return failed(
-            plan, i,
-            "step " + plan.steps[i].id.value + " of the round is not pending here any more; nothing of it was run",
-            true);
-      }
-      if (auto end = apply(info, plan, *step, i, stop, outcome_stands)) return *end;
-      SYZYGY_KILL_POINT("applier.after_step");
-    }
-    ended_by_itself(info);
-    RunReported done;
-    done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
-    done.result.steps_done = static_cast<std::uint32_t>(plan.steps.size());
-    done.result.in_target = outcome_stands;
-    done.result.session_ended = true;
-    done.outcome_stands = outcome_stands;
-    return done;
+    const migration::RunSummary summary = migration::apply_steps(migrations_.target(), request, observer, stop.token());
+    const Stopping at{info, plan, summary.index, stop};
+    return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
   }
 
  private:
+  // Where a run has ended.
+  struct Stopping {
+    const migration::RunInfo& info;
+    const Plan& plan;
+    std::size_t index;
+    const StopWatch& stop;
+
+    [[nodiscard]] const std::string& step() const { return plan.steps[index].id.value; }
+  };
+
   // Each statement was answered: whoever claims after an unfenced run need not ask what became of it.
   void ended_by_itself(const migration::RunInfo& info) {
     if (!fenced_) static_cast<void>(migrations_.target().mark_ended(info.token, info.incarnation));
   }
 
-  // nullopt: the step stands in the history.
-  std::optional<RunEnd> apply(const migration::RunInfo& info, const Plan& plan, const PlannedStep& step,
-                              std::size_t index, const StopWatch& stop, bool& outcome_stands) {
-    tell(step.step.id.value, index, "");
-    SYZYGY_KILL_POINT("applier.before_step");
-    migration::ApplyOptions options{index + 1 == plan.steps.size()};
-    if (index > 0) options.predecessor = plan.steps[index - 1];
-    migration::Backoff pauses(kLossPauseMin, kLossPauseMax);
-    for (int losses = 0;;) {
-      auto result =
-          migrations_.target().apply_step(info, step, options, progress_of(step.step.id.value, index), stop.token());
-      if (const auto* applied = std::get_if<migration::Applied>(&result)) {
-        outcome_stands = applied->outcome_written;
-        context_.narrator.say(fmt::format("{} {} ({})", step.step.direction == Direction::kUp ? "applied" : "reverted",
-                                          whole_name(step), duration_text(applied->took)));
-        return std::nullopt;
-      }
-      if (const auto* changed = std::get_if<migration::Changed>(&result)) {
-        RunReported report;
-        report.result.result = v1::ReportRequest::RESULT_CHANGED;
-        report.result.message = changed->detail;
-        report.result.session_ended = true;
-        return report;
-      }
-      if (const auto* out = std::get_if<migration::FencedOut>(&result)) return fenced_out(out->by);
-      if (const auto* failure = std::get_if<migration::StepFailed>(&result)) {
-        ended_by_itself(info);
-        RunReported report = failed(plan, index, migrations_.in_its_words(failure->message), true);
-        if (failure->unfinished) {
-          report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
-          report.exit_code = kExitIndeterminate;
-        }
-        return report;
-      }
-      if (std::holds_alternative<migration::Cancelled>(result)) return cancelled(plan, info.round, index, stop);
-      const Error lost = std::get<migration::Lost>(result).error;
-      context_.narrator.warn("the connection to the database was lost during " + step.step.id.value + " (" +
-                             lost.message + "); finding out what became of it");
-      auto settled = migrations_.target().settle(info, step.step, kSettleMax, progress_of(step.step.id.value, index),
-                                                 stop.token());
-      const auto* known = std::get_if<migration::Settled>(&settled);
-      if (known == nullptr && context_.stop.signal() != 0) {
-        // Behind a fence that is no riddle: whoever claims next waits for the old session, and looks.
-        return RunLost{"left while the database did not answer; step " + step.step.id.value +
-                           " is rolled back unless its COMMIT had arrived, and the next syzygy migrate finds out",
-                       kExitSignalBase + context_.stop.signal()};
-      }
-      if (known == nullptr) {
-        return RunLost{"what became of step " + step.step.id.value + " is not known: the database " +
-                           (stop.timed_out() ? "did not answer when --apply-timeout was over" : "cannot be reached") +
-                           "; the next syzygy migrate finds out",
-                       std::nullopt};
-      }
-      switch (known->what) {
-        case migration::Settled::What::kApplied:
-          outcome_stands = known->snapshot.outcome.has_value();
-          return std::nullopt;
-        case migration::Settled::What::kNotApplied:
-          if (++losses < kLossesMax) {
-            static_cast<void>(migration::pause(pauses.next(), stop.token()));  // stopped: the step itself says so
-            continue;
-          }
-          ended_by_itself(info);
-          return failed(
-              plan, index,
-              fmt::format("the connection was lost {} times during step {}, and each time it was rolled back ({}); "
-                          "see the server's log for why it ended, and whether the step itself ends it",
-                          losses, step.step.id.value, lost.message),
-              true);
-        case migration::Settled::What::kBegun: {
-          RunReported report;
-          report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
-          report.result.message =
-              "step " + step.step.id.value +
-              " runs outside a transaction, and its connection was lost: nobody knows how far it came";
-          report.result.failed_step = step.step.id.value;
-          report.result.steps_done = static_cast<std::uint32_t>(index);
-          report.exit_code = kExitIndeterminate;
-          return report;
-        }
-        case migration::Settled::What::kFencedOut:
-          return fenced_out(known->snapshot.claim.token);
-      }
-    }
+  RunEnd end_of(const migration::Completed& completed, const Stopping& at) {
+    ended_by_itself(at.info);
+    RunReported done;
+    done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
+    done.result.steps_done = static_cast<std::uint32_t>(at.plan.steps.size());
+    done.result.in_target = completed.outcome_written;
+    done.result.session_ended = true;
+    done.outcome_stands = completed.outcome_written;
+    return done;
   }
 
-  static RunEnd fenced_out(Token by) {
+  // The daemon elects again, and the next claim compares the whole plan with the history.
+  RunEnd end_of(const migration::Changed& changed, const Stopping&) {
+    context_.narrator.warn(changed.detail);
     RunReported report;
-    report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
-    report.result.message = "fenced out by token " + std::to_string(by.value);
-    report.result.row_token = by;
+    report.result.result = v1::ReportRequest::RESULT_CHANGED;
+    report.result.message = changed.detail;
     report.result.session_ended = true;
     return report;
   }
 
-  static RunReported failed(const Plan& plan, std::size_t index, std::string message, bool ended) {
+  static RunEnd end_of(const migration::FencedOut& out, const Stopping&) {
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
+    report.result.message = "fenced out by token " + std::to_string(out.by.value);
+    report.result.row_token = out.by;
+    report.result.session_ended = true;
+    return report;
+  }
+
+  RunEnd end_of(const migration::StepFailed& failure, const Stopping& at) {
+    ended_by_itself(at.info);
+    RunReported report = failed(at, migrations_.in_its_words(failure.message));
+    if (failure.unfinished) {
+      report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+      report.exit_code = kExitIndeterminate;
+    }
+    return report;
+  }
+
+  RunEnd end_of(const migration::Cancelled& cancelled, const Stopping& at) {
+    if (at.stop.timed_out()) {
+      return failed(
+          at, "stopped after --apply-timeout " + duration_text(context_.settings.apply_timeout) + ", rolled back");
+    }
+    const bool severed = session_->must_stop() == Session::MustStop::kSevered;
+    RunLeft left;
+    left.reason = severed ? "severed" : "stopped on a signal";
+    left.signal = context_.stop.signal();
+    // After a signal no new connection is opened. Without a finding, the next claim reads the history instead.
+    if (const auto snapshot = migrations_.target().snapshot(at.info.round)) {
+      left.finding =
+          finding_of(migration::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
+    } else if (severed && !cancelled.nothing_left) {
+      // A severed round has no next claim, and leaving would record it as failed.
+      return RunLost{"severed during non-transactional step " + at.step() +
+                         ", and its state cannot be read: " + snapshot.error().message,
+                     std::nullopt};
+    }
+    return left;
+  }
+
+  static RunEnd end_of(const migration::NotPending&, const Stopping& at) {
+    return failed(at, "step " + at.step() + " of the round is not pending here any more; nothing of it was run");
+  }
+
+  RunEnd end_of(const migration::ConnectionUnstable& unstable, const Stopping& at) {
+    ended_by_itself(at.info);
+    return failed(at, unstable_text(at.step(), unstable));
+  }
+
+  static RunEnd end_of(const migration::PartlyApplied&, const Stopping& at) {
+    RunReported report = failed(at, partly_applied_text(at.step()));
+    report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+    report.result.session_ended = false;
+    report.exit_code = kExitIndeterminate;
+    return report;
+  }
+
+  RunEnd end_of(const migration::Unsettled& unsettled, const Stopping& at) {
+    if (context_.stop.signal() != 0) {
+      // Behind a fence that is no riddle: whoever claims next waits for the old session, and looks.
+      return RunLost{"left while the database did not answer; step " + at.step() +
+                         " is rolled back unless its COMMIT had arrived, and the next syzygy migrate finds out",
+                     kExitSignalBase + context_.stop.signal()};
+    }
+    const std::string why = unsettled.why         ? unsettled.why->message
+                            : at.stop.timed_out() ? "the database did not answer when --apply-timeout was over"
+                                                  : "the database cannot be reached";
+    return RunLost{unsettled_text(at.step(), why), std::nullopt};
+  }
+
+  static RunReported failed(const Stopping& at, std::string message) {
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_FAILED;
     report.result.message = std::move(message);
-    report.result.failed_step = plan.steps[index].id.value;
-    report.result.steps_done = static_cast<std::uint32_t>(index);
-    report.result.session_ended = ended;
+    report.result.failed_step = at.step();
+    report.result.steps_done = static_cast<std::uint32_t>(at.index);
+    report.result.session_ended = true;
     report.exit_code = kExitFailed;
     return report;
   }
 
-  RunEnd cancelled(const Plan& plan, const RoundId& round, std::size_t index, const StopWatch& stop) {
-    if (stop.timed_out()) {
-      return failed(plan, index,
-                    "stopped after --apply-timeout " + duration_text(context_.settings.apply_timeout) + ", rolled back",
-                    true);
-    }
-    auto snapshot = migrations_.target().snapshot(round);
-    RunLeft left;
-    left.reason = session_->must_stop() == Session::MustStop::kSevered ? "severed" : "stopped on a signal";
-    left.signal = context_.stop.signal();
-    if (snapshot)
-      left.finding = finding_of(migration::compare(plan, round, *snapshot, snapshot->claim), round, *snapshot);
-    return left;
-  }
-
-  const PlannedStep* find(const Step& step) const {
-    for (const PlannedStep& planned : steps_) {
-      if (planned.step == step) return &planned;
-    }
-    return nullptr;
-  }
-
-  void tell(const std::string& step, std::size_t index, const std::string& note) {
-    v1::StepProgress progress;
-    progress.set_step_id(step);
-    progress.set_step_index(static_cast<std::uint32_t>(index));
-    progress.set_note(note);
-    session_->progress(progress);
-  }
-
-  migration::OnProgress progress_of(std::string step, std::size_t index) {
-    return [this, step = std::move(step), index, blocked = false](const migration::Progress& p) mutable {
-      // That the only statement runs is news only to who was told that it waits.
-      const bool was_blocked = std::exchange(blocked, p.kind == migration::Progress::Kind::kBlocked);
-      if (p.kind == migration::Progress::Kind::kStatement && p.total <= 1 && !was_blocked) return;
-      if (p.kind != migration::Progress::Kind::kStatement && p.kind != migration::Progress::Kind::kWorking)
-        context_.narrator.say((step.empty() ? "" : step + ": ") + p.text);
-      tell(step, index, p.text);
-      if (p.blocker) say_what_ends(p.blocker->pid);
-    };
+  // To the terminal and to the daemon. `step` is empty during the claim.
+  void report(const std::string& step, std::size_t index, const migration::Progress& progress) {
+    using Kind = migration::Progress::Kind;
+    narrate(context_.narrator, step, progress);
+    if (progress.kind == Kind::kWarning) return;
+    // That the only statement runs is news only to who was told that it waits.
+    const bool was_blocked = std::exchange(blocked_, progress.kind == Kind::kBlocked);
+    if (progress.kind == Kind::kStatement && progress.total <= 1 && !was_blocked) return;
+    session_->progress(to_proto(step, index, progress));
+    if (progress.blocker) say_what_ends(progress.blocker->pid);
   }
 
   // Once for each holder that stays, in the words that the daemon has for the other pipelines.
@@ -333,6 +303,9 @@ class NativeRunner : public Runner {
   Migrations migrations_;
   Session* session_ = nullptr;
   int holder_told_ = 0;
+  bool blocked_ = false;     // the last progress was kBlocked
+  bool named_ = false;       // the fence row already has the target's name
+  std::string other_stage_;  // see other_stage_pending()
   bool fenced_ = true;
   bool first_deployment_ = false;
   StepId last_unknown_;  // of the steps that were read last
@@ -369,8 +342,6 @@ int run_migrate(const Context& context) {
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  if (auto prepared = opened->target().prepare(); !prepared)
-    return fail(context, kExitDatabase, prepared.error().message);
   NativeRunner runner(context, std::move(*opened));
   SessionOptions options = session_options(s);
   options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };

@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "client/cli/retyped.h"
 #include "client/cli/words.h"
+#include "migration/plan/stage_order.h"
 #include "migration/rules/own_words.h"
 #include "migration/source/files.h"
 #include "migration/source/formats.h"
@@ -32,6 +33,8 @@ migration::TargetOptions target_options(const Context& context) {
   options.lock_timeout = settings.lock_timeout;
   options.lock_patience = settings.lock_patience;
   options.yield_after = settings.yield_after;
+  if (settings.lease.count() > 0) options.lease = settings.lease;
+  options.replicas = settings.replicas;
   options.quit = context.quit;
   // A pipeline may come before its database has started, as before its daemon; who looks wants to see that.
   if ((settings.command == "migrate" && !settings.plan_only) || settings.command == "exec") {
@@ -42,6 +45,10 @@ migration::TargetOptions target_options(const Context& context) {
     };
   }
   return options;
+}
+
+Duration database_wait_limit(const Settings& settings) {
+  return settings.lock_patience.count() > 0 ? std::min(settings.timeout, settings.lock_patience) : settings.timeout;
 }
 
 std::optional<Error> bind(migration::Target& target) {
@@ -173,13 +180,31 @@ std::string Migrations::in_its_words(const std::string& message) const { return 
 Result<Looked> Migrations::look() {
   auto snapshot = target_->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target)) {
+  return looked_at(std::move(*snapshot));
+}
+
+Result<Looked> Migrations::look_before_applying() {
+  auto snapshot = target_->snapshot();
+  // Reading comes first because each call costs round trips, and most runs find the tables in place.
+  if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
+    if (auto prepared = target_->prepare(); !prepared) return std::unexpected(prepared.error());
+    snapshot = target_->snapshot();
+  }
+  if (!snapshot) return std::unexpected(snapshot.error());
+  auto looked = looked_at(std::move(*snapshot));
+  if (!looked) return looked;
+  if (auto ordered = check_stage_order(looked->plan); !ordered) return std::unexpected(ordered.error());
+  return looked;
+}
+
+Result<Looked> Migrations::looked_at(migration::Snapshot snapshot) const {
+  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }
-  if (auto refusal = migration::refuses_unadopted(*snapshot, known())) return std::unexpected(*refusal);
-  auto made = plan(*snapshot);
+  if (auto refusal = migration::refuses_unadopted(snapshot, known())) return std::unexpected(*refusal);
+  auto made = plan(snapshot);
   if (!made) return std::unexpected(made.error());
-  return Looked{std::move(*snapshot), std::move(*made)};
+  return Looked{std::move(snapshot), std::move(*made)};
 }
 
 }  // namespace syzygy::cli

@@ -28,6 +28,9 @@ class Migrations {
   // Reads the history and makes the plan. An unadopted history of another tool, or a fence of another
   // target's name, is an error that names the command.
   Result<Looked> look();
+  // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
+  // that would overtake a pre-deploy migration.
+  Result<Looked> look_before_applying();
   [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot) const;
 
   [[nodiscard]] migration::Target& target() { return *target_; }
@@ -38,6 +41,8 @@ class Migrations {
   [[nodiscard]] std::string in_its_words(const std::string& message) const;
 
  private:
+  [[nodiscard]] Result<Looked> looked_at(migration::Snapshot snapshot) const;
+
   std::unique_ptr<migration::Target> target_;
   std::vector<Migration> directory_;
   PlanRequest request_;
@@ -52,6 +57,9 @@ PlanRequest plan_request(const Settings& settings);
 // How the directory is to be read. `notes`: gets a line for each file that is passed over.
 SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
 migration::TargetOptions target_options(const Context& context);
+// How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
+// shorter of --timeout and --lock-patience.
+Duration database_wait_limit(const Settings& settings);
 
 // Writes the target's name into its fence. Only another name there is an error: a role that may not write is no reason
 // to end a party that only votes, and who claims writes it, too.

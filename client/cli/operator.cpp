@@ -10,6 +10,7 @@
 #include "client/cli/exit_codes.h"
 #include "client/cli/json.h"
 #include "client/cli/migrations.h"
+#include "client/cli/progress.h"
 #include "client/cli/retyped.h"
 #include "client/cli/words.h"
 
@@ -60,7 +61,7 @@ Result<void> claim_and_read(const Context& context, migration::Target& target, c
   request.round = RoundId{round};
   request.wait_max = Duration{60'000};
   const auto result =
-      target.claim(request, [&](const migration::Progress& p) { context.narrator.say(p.text); }, context.quit);
+      target.claim(request, [&](const migration::Progress& p) { narrate(context.narrator, "", p); }, context.quit);
   if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
   if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
     return failure(ErrorCode::kAborted, "CLAIM_REFUSED",
@@ -85,26 +86,70 @@ Result<void> claim_and_read(const Context& context, migration::Target& target, c
   return {};
 }
 
-// The operator has looked: what the round left half-way may run again, and so may what a round left half-way that the
-// store has lost. REQUIRES: claimed and attested.
-Result<void> settle_begun(const Context& context, migration::Target& target, const v1::Round& round,
-                          const v1::ResolveRequest& finish) {
+migration::RunInfo run_of(const v1::ResolveRequest& finish) {
   migration::RunInfo run;
-  run.round = RoundId{round.id()};
+  run.round = RoundId{finish.round_id()};
   run.token = Token{finish.token()};
   run.incarnation = IncarnationId{finish.request().incarnation()};
   run.who = finish.actor();
+  return run;
+}
+
+// The operator has looked: what the round left half-way may run again, and so may what a round left half-way that the
+// store has lost. REQUIRES: claimed and attested.
+Result<void> settle_begun(const Context& context, migration::Target& target, const Plan& plan,
+                          const v1::ResolveRequest& finish) {
   std::vector<StepId> steps;
-  for (const auto& step : round.plan().steps()) steps.emplace_back(step.id());
-  const auto settled = target.settle_begun(run, steps, finish.reason());
+  steps.reserve(plan.steps.size());
+  for (const Step& step : plan.steps) steps.push_back(step.id);
+  const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
   if (!settled) return std::unexpected(settled.error());
   for (const migration::BegunStep& mark : *settled) {
-    const std::string& id = mark.id.value;
-    context.narrator.say(with_whole_commands(
-        context.settings,
-        "step " + id +
-            " is not in the history, and will be done again; if it is done: syzygy history adopt --dir DIR " + "--at " +
-            id));
+    context.narrator.say("step " + mark.id.value + " is not in the history, and will be done again");
+  }
+  return {};
+}
+
+// Another tool's history table, if Syzygy keeps one in step, needs the names and checksums of the files.
+Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings, const migration::Snapshot& snapshot,
+                                                        const Step& step) {
+  const auto kept = std::ranges::find_if(snapshot.foreign, &migration::ForeignHistory::kept);
+  if (kept == snapshot.foreign.end()) return {};
+  const auto needs_directory = [&] {
+    return failure(ErrorCode::kInvalidArgument, "DIRECTORY_REQUIRED",
+                   "step " + step.id.value + " must also be recorded in " + kept->tool + "'s " + kept->table +
+                       "; rerun this command with --dir and the directory that contains that migration");
+  };
+  if (settings.dir.empty()) return needs_directory();
+  const auto directory = read_directory(settings.dir, source_options(settings));
+  if (!directory) return std::unexpected(directory.error());
+  if (find_migration(*directory, step.id) == nullptr) return needs_directory();
+  return migration::known_steps(*directory);
+}
+
+// The operator has verified that the interrupted step is complete. Steps that never began stay pending. REQUIRES:
+// claimed and attested.
+Result<void> record_interrupted(const Context& context, migration::Target& target, const Plan& plan,
+                                const v1::ResolveRequest& finish) {
+  if (plan.opaque) return {};
+  migration::RunInfo run = run_of(finish);
+  auto snapshot = target.snapshot();
+  for (const Step& step : plan.steps) {
+    if (!snapshot) break;
+    const migration::BegunStep* mark = migration::unfinished(*snapshot, step.id);
+    if (mark == nullptr || mark->direction != step.direction) continue;
+    auto directory = directory_for(context.settings, *snapshot, step);
+    if (!directory) return std::unexpected(directory.error());
+    run.directory = std::move(*directory);
+    const bool last = &step == &plan.steps.back();
+    if (auto recorded = target.record_begun(run, step, last, finish.reason()); !recorded) return recorded;
+    context.narrator.say("recorded step " + step.id.value +
+                         (step.direction == Direction::kUp ? " as applied" : " as reverted"));
+    snapshot = target.snapshot();
+  }
+  if (!snapshot) return std::unexpected(snapshot.error());
+  if (const auto missing = migration::first_missing(plan, *snapshot)) {
+    context.narrator.say("step " + missing->value + " of this round is still pending; rerun the pipeline to apply it");
   }
   return {};
 }
@@ -225,7 +270,12 @@ int run_resolve(const Context& context) {
                 "all that it should, --as succeeded)");
   }
   if (target != nullptr && !finish.has_found()) {
-    if (auto settled = settle_begun(context, *target, *round, finish); !settled) return refused(settled.error());
+    // Before the daemon unblocks the target, so that the next applier already sees the decision.
+    const Plan plan = from_proto(TargetName{s.target}, round->plan());
+    const auto written = finish.verdict() == v1::ROUND_STATE_SUCCEEDED
+                             ? record_interrupted(context, *target, plan, finish)
+                             : settle_begun(context, *target, plan, finish);
+    if (!written) return refused(written.error());
   }
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());

@@ -11,6 +11,7 @@
 #include "client/cli/exit_codes.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/migrations.h"
+#include "migration/plan/stage_order.h"
 #include "migration/rules/own_words.h"
 #include "migration/source/formats.h"
 #include "migration/source/project.h"
@@ -72,6 +73,14 @@ std::string why_everything(const Settings& settings, const MigrationPlan& plan) 
          ", so no old code runs that could miss anything";
 }
 
+std::string other_stage_pending(const MigrationPlan& plan) {
+  if (!plan.steps.empty() || plan.held_back.empty()) return "";
+  const std::size_t more = plan.held_back.size() - 1;
+  return fmt::format("nothing to do in this stage; {}{} pending for {}", shown(plan.held_back.front().id.value),
+                     more == 0 ? " is" : fmt::format(" and {} more are", more),
+                     plan.plan.stage == PlanStage::kPreDeploy ? "--post-deploy" : "--pre-deploy");
+}
+
 int show_plan(const Context& context, const std::string& where, const MigrationPlan& plan) {
   const std::string& target = context.settings.target;
   const std::string hash = plan.plan.steps.empty() || target.empty() ? "" : plan_hash(plan.plan).value;
@@ -110,6 +119,9 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
   for (const StepId& id : plan.not_in_directory)
     fmt::print("  applied, but not in this directory (an older image?): {}\n", shown(id.value));
   if (!hash.empty()) fmt::print("plan hash {}\n", hash);
+  if (const auto ordered = check_stage_order(plan); !ordered) {
+    fmt::print("migrate refuses this plan until {} is applied\n", shown(ordered.error().metadata.at("pending")));
+  }
   return kExitOk;
 }
 

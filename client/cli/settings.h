@@ -69,6 +69,7 @@ struct Settings {
 
   // migrate
   std::string database;
+  std::vector<std::string> replicas;  // URLs
   std::string application = "default";
   std::string dir;
   std::vector<std::string> left_out;  // `exclude` at the top of syzygy.toml: no migrations, for any command
@@ -127,6 +128,7 @@ struct Settings {
   bool checked = false;
   std::string on_applier_lost = "stop";  // or "retry"
   std::string mode = "settings";         // or "reject", "require": what the target's guard of DDL must do
+  Duration child_lock_timeout{0};        // 0: the command's own
   std::vector<std::string> child;
 
   // operators

@@ -607,7 +607,7 @@ Happening Session::Impl::stop_waiting(int signal) {
   const bool asked = join_flight_ != nullptr || phase_ == Phase::kMember || (phase_ == Phase::kJoin && sequence_ > 0);
   const bool may_be_counted = join_flight_ ? cancel_join() : link().ever_answered();
   // Where no daemon was ever reached there is nobody to tell.
-  bool told = left_told_ || !asked;
+  bool told = phase_ == Phase::kLeft ? left_told_ : left_told_ || !asked;
   if (asked && may_be_counted) told = say_goodbye("stopped by signal " + std::to_string(signal));
   end_membership();
   return Stopped{signal, told};

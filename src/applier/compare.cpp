@@ -66,10 +66,10 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
     if (!stands) {
       // Whoever began it: a round that the store has lost may have died in the middle.
       if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
-      // A mark with words has ended, in an error or by an operator's word: of this round that is no suffix to go on
-      // from.
+      // A mark with words has ended, in an error or by an operator's word. This round continues only if the mark says
+      // where: starting over could repeat committed statements.
       const BegunStep* mark = begun(snapshot, step.id);
-      if (mark != nullptr && mark->round == round && !step.atomic) suffix = false;
+      if (mark != nullptr && mark->round == round && !step.atomic && mark->reached.empty()) suffix = false;
       if (!first_left) first_left = i;
       left.push_back(step.id);
       continue;

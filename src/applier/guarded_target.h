@@ -69,6 +69,7 @@ class GuardedTarget final : public Target {
                              std::string_view reason) override;
   Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
                                               std::string_view reason) override;
+  Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) override;
   Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override;
   Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
                                                                             std::string_view pgoptions) override;

@@ -238,7 +238,7 @@ void GuardedTarget::look_beside(Driver::RunOptions& waits, const std::string& wh
       tell(progress, {.kind = Progress::Kind::kWaiting,
                       .text = words + ": " + what +
                               (repeatable && !yields ? " (with --yield-after it would give way, and come again)" : ""),
-                      .blocker = seen.first_behind});
+                      .blocker = seen.ahead});
     } else if (!words.empty() && since(state->told) >= kWorkingEvery) {
       state->told = Steady::now();
       tell(progress, {.kind = Progress::Kind::kWorking, .text = words + ": " + what, .blocker = seen.ahead});

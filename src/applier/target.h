@@ -181,10 +181,22 @@ struct Adoption {
   bool kept = false;             // theirs is written together with ours from now on
 };
 
-class Target {
+// The part of a Target that the applier's loop uses (applier.h).
+class StepTarget {
  public:
-  virtual ~Target() = default;
+  virtual ~StepTarget() = default;
 
+  // REQUIRES: a completed claim with run.token and run.incarnation.
+  virtual ApplyResult apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
+                                 const OnProgress& progress, std::stop_token stop) = 0;
+
+  // Reconnects for as long as it takes (`wait_max`), waits for the old session to be gone, and reads the truth.
+  virtual SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
+                              std::stop_token stop) = 0;
+};
+
+class Target : public StepTarget {
+ public:
   // For messages: "PostgreSQL orders at db.example:5432", "SQLite /srv/app.db". No secret.
   [[nodiscard]] virtual std::string describe() const = 0;
 
@@ -219,14 +231,6 @@ class Target {
   // claim repeated: with the same token and incarnation that is safe.
   virtual ClaimResult claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) = 0;
 
-  // REQUIRES: a completed claim with run.token and run.incarnation.
-  virtual ApplyResult apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
-                                 const OnProgress& progress, std::stop_token stop) = 0;
-
-  // Reconnects for as long as it takes (`wait_max`), waits for the old session to be gone, and reads the truth.
-  virtual SettleResult settle(const RunInfo& run, const Step& step, Duration wait_max, const OnProgress& progress,
-                              std::stop_token stop) = 0;
-
   // The unfenced run under this claim has ended, and is seen to have. False: the claim is not ours any more.
   virtual Result<bool> mark_ended(Token token, const IncarnationId& incarnation) = 0;
 
@@ -255,6 +259,10 @@ class Target {
                                                       std::string_view reason) = 0;
   // The same without a claim, for when there is no daemon. Errors: STEP_NOT_BEGUN, STEP_RUNS.
   virtual Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) = 0;
+  // An operator has verified that such a step is complete: replaces its mark with its history row, audited. `last` is
+  // as in ApplyOptions. If run.incarnation is set, the claim must be this run's. Errors: CLAIM_LOST, STEP_NOT_BEGUN,
+  // STEP_RUNS.
+  virtual Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) = 0;
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.

@@ -48,7 +48,7 @@ if(NOT SYZYGY_SANITIZE)  # what links against the installed library would have t
   e2e_python(e2e_install tests.e2e.test_install SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>
     BUILD=${CMAKE_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER} CC=${CMAKE_C_COMPILER})
 endif()
-foreach(module advice lint migrate operators doctor bad_input names databases guard split plan regions signals)
+foreach(module advice lint migrate operators doctor bad_input names databases guard split plan regions signals interrupted)
   e2e_python(e2e_cli_${module} tests.e2e.test_cli_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 endforeach()
 foreach(module recovery released stages verification writes)

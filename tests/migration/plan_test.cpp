@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/sha256.h"
+#include "migration/plan/stage_order.h"
 
 namespace syzygy {
 namespace {
@@ -436,6 +437,27 @@ TEST(RevertPlan, ZeroRevertsEverythingAndOnlyWhatIsApplied) {
   const std::vector from_zero{migration("0", kAdd), migration("1", kAdd)};
   EXPECT_THAT(ids(plan(from_zero, {applied(from_zero[0]), applied(from_zero[1])}, revert_to("0"))), ElementsAre("1"));
   EXPECT_EQ(refusal(all, {}, revert_to("7")).reason, "STEP_UNKNOWN");
+}
+
+TEST(StageOrder, PostDeployDoesNotOvertakeAPendingPreDeployStep) {
+  const std::vector all{migration("9", kAdd), migration("10", kDrop)};
+  const auto overtakes = check_stage_order(plan(all, {}, request(PlanStage::kPostDeploy)));
+  ASSERT_FALSE(overtakes);
+  EXPECT_EQ(overtakes.error().reason, "PRE_DEPLOY_PENDING");
+  EXPECT_EQ(overtakes.error().metadata.at("pending"), "9");
+  EXPECT_EQ(overtakes.error().metadata.at("id"), "10");
+  EXPECT_TRUE(check_stage_order(plan(all, {applied(all[0])}, request(PlanStage::kPostDeploy))));
+  EXPECT_TRUE(check_stage_order(plan(all, {}, request())));
+}
+
+TEST(StageOrder, ALaterPreDeployStepAndARevertAreAllowed) {
+  const std::vector all{migration("1", kDrop), migration("2", kAdd)};
+  EXPECT_TRUE(check_stage_order(plan(all, {}, request(PlanStage::kPostDeploy))));
+  EXPECT_TRUE(check_stage_order(plan(all, {}, request(PlanStage::kPreDeploy))));
+  const std::vector history{applied(all[0], Stage::kPostDeploy), applied(all[1], Stage::kPreDeploy)};
+  const auto revert = plan(all, history, revert_to("zero", PlanStage::kPostDeploy));
+  EXPECT_THAT(ids(revert), ElementsAre("2"));
+  EXPECT_TRUE(check_stage_order(revert));
 }
 
 TEST(RevertPlan, InvertsTheStage) {

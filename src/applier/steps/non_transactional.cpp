@@ -219,7 +219,9 @@ ApplyResult GuardedTarget::run_outside(const RunInfo& run, const PlannedStep& st
     // The mark stays as it is: the truth about a statement of which nobody knows how far it came.
     if (done.error().unfinished) return result_of(done.error(), step, Left::kNobodyKnows);
     const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
-    const std::string reached = finished == 0 ? "" : reached_statements(step, finished);
+    // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
+    const bool resumable = error.kind == SqlError::Kind::kCancelled && !leaves_unnamed_index(step, finished);
+    const std::string reached = finished == 0 && !resumable ? "" : reached_statements(step, finished);
     // A mark that cannot be written is left as "begun": the next claimer then knows less, and says so.
     static_cast<void>(in_transaction(run, step, fenced ? Guard::kStepLock : Guard::kClaim, Left::kSome,
                                      {"target_mark_before_commit", "target_mark_after_commit"}, {}, {},

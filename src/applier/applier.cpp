@@ -1,0 +1,107 @@
+#include "applier/applier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "applier/compare.h"
+#include "base/kill_point.h"
+#include "db/pacing.h"
+
+namespace syzygy::migration {
+namespace {
+
+class StepLoop {
+ public:
+  StepLoop(StepTarget& target, const RunRequest& request, const RunObserver& observer, const std::stop_token& stop)
+      : target_(target), request_(request), observer_(observer), stop_(stop) {}
+
+  RunSummary run() {
+    const std::span<const Step> plan = request_.plan;
+    Completed completed;
+    for (index_ = request_.from; index_ < plan.size(); ++index_) {
+      const auto step = std::ranges::find(request_.pending, plan[index_], &PlannedStep::step);
+      if (step == request_.pending.end()) return {NotPending{}, index_};
+      options_.last = index_ + 1 == plan.size();
+      if (index_ > 0) options_.predecessor = plan[index_ - 1];
+      if (observer_.on_step) observer_.on_step(index_);
+      SYZYGY_KILL_POINT("applier.before_step");
+      RunEnding ending = apply(*step);
+      if (!std::holds_alternative<Completed>(ending)) return {std::move(ending), index_};
+      SYZYGY_KILL_POINT("applier.after_step");
+      completed = std::get<Completed>(ending);
+    }
+    return {completed, plan.size()};
+  }
+
+ private:
+  // Completed: this step is in the history.
+  RunEnding apply(const PlannedStep& step) {
+    const OnProgress progress = [this](const Progress& said) {
+      if (observer_.on_progress) observer_.on_progress(index_, said);
+    };
+    Backoff delays(request_.retry_delay_min, request_.retry_delay_max);
+    for (int losses = 1;; ++losses) {
+      ApplyResult result = target_.apply_step(request_.run, step, options_, progress, stop_);
+      if (const auto* applied = std::get_if<Applied>(&result)) {
+        return applied_step(step, applied->took, applied->outcome_written);
+      }
+      if (auto* changed = std::get_if<Changed>(&result)) return std::move(*changed);
+      if (const auto* fenced_out = std::get_if<FencedOut>(&result)) return *fenced_out;
+      if (auto* failed = std::get_if<StepFailed>(&result)) return std::move(*failed);
+      if (const auto* cancelled = std::get_if<Cancelled>(&result)) return *cancelled;
+
+      Error& lost = std::get<Lost>(result).error;
+      if (observer_.on_connection_lost) observer_.on_connection_lost(index_, lost);
+      if (auto ending = settle(step, progress)) return std::move(*ending);
+      if (losses >= request_.losses_max) return ConnectionUnstable{losses, std::move(lost)};
+      if (!pause(delays.next(), stop_)) return Cancelled{step.step.atomic};
+    }
+  }
+
+  // Nullopt: the step is not applied and can be repeated.
+  std::optional<RunEnding> settle(const PlannedStep& step, const OnProgress& progress) {
+    SettleResult result = target_.settle(request_.run, step.step, request_.settle_max, progress, stop_);
+    if (auto* error = std::get_if<Error>(&result)) return Unsettled{std::move(*error)};
+    const auto* settled = std::get_if<Settled>(&result);
+    if (settled == nullptr) return Unsettled{};
+    switch (settled->what) {
+      case Settled::What::kApplied:
+        break;
+      case Settled::What::kNotApplied:
+        return std::nullopt;
+      case Settled::What::kBegun:
+        return PartlyApplied{};
+      case Settled::What::kFencedOut:
+        return FencedOut{settled->snapshot.claim.token, false};
+    }
+    // The new connection may lead to a promoted standby, so the earlier steps are checked in this snapshot too.
+    Plan earlier;
+    const std::span<const Step> steps = request_.plan.first(index_);
+    earlier.steps.assign(steps.begin(), steps.end());
+    if (const auto missing = first_missing(earlier, settled->snapshot)) {
+      return Changed{"step " + missing->value + " of this run is missing from the history after reconnecting"};
+    }
+    return applied_step(step, std::nullopt, settled->snapshot.outcome.has_value());
+  }
+
+  Completed applied_step(const PlannedStep& step, std::optional<Duration> took, bool outcome_written) {
+    if (observer_.on_applied) observer_.on_applied(step, took);
+    return {outcome_written};
+  }
+
+  StepTarget& target_;
+  const RunRequest& request_;
+  const RunObserver& observer_;
+  const std::stop_token& stop_;
+  ApplyOptions options_;
+  std::size_t index_ = 0;
+};
+
+}  // namespace
+
+RunSummary apply_steps(StepTarget& target, const RunRequest& request, const RunObserver& observer,
+                       const std::stop_token& stop) {
+  return StepLoop(target, request, observer, stop).run();
+}
+
+}  // namespace syzygy::migration

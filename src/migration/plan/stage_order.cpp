@@ -1,0 +1,22 @@
+#include "migration/plan/stage_order.h"
+
+#include <algorithm>
+
+namespace syzygy {
+
+Result<void> check_stage_order(const MigrationPlan& plan) {
+  if (plan.plan.stage != PlanStage::kPostDeploy || plan.held_back.empty()) return {};
+  const HeldBack& pending = plan.held_back.front();
+  const auto overtaking = std::ranges::find_if(plan.steps, [&](const PlannedStep& step) {
+    return step.step.direction == Direction::kUp && compare_ids(step.step.id.value, pending.id.value) > 0;
+  });
+  if (overtaking == plan.steps.end()) return {};
+  return failure(ErrorCode::kFailedPrecondition, "PRE_DEPLOY_PENDING",
+                 "post-deploy migration " + overtaking->step.id.value + " cannot run while the earlier pre-deploy " +
+                     "migration " + pending.id.value + " (" + pending.file +
+                     ") is pending: the release may not be deployed yet. Run syzygy migrate --pre-deploy, deploy the "
+                     "release, and then rerun this command",
+                 {{"id", overtaking->step.id.value}, {"file", overtaking->file}, {"pending", pending.id.value}});
+}
+
+}  // namespace syzygy

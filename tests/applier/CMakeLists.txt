@@ -1,0 +1,1 @@
+syzygy_test(applier_test LINK syzygy_applier SOURCES applier_test.cpp)
