@@ -57,7 +57,7 @@ int broken(const std::string& where) {
 
 }  // namespace
 
-int run_audit(const Context& context) {
+int run_command(const Context& context, const AuditArgs& args) {
   const Settings& s = context.settings;
   int code = 0;
   const auto client = open_client(context, code);
@@ -74,13 +74,13 @@ int run_audit(const Context& context) {
     for (const v1::Deed& deed : page->entries()) {
       if (std::string found = chain.next(deed_from(deed)); wrong.empty()) wrong = std::move(found);
       request.set_after(deed.sequence());
-      if (!s.verify) entries.push_back(deed);
+      if (!args.verify) entries.push_back(deed);
     }
     if (page->entries_size() > 0 && request.after() < page->last()) continue;
     if (wrong.empty()) wrong = chain.end(page->last(), page->hash());
     break;
   }
-  if (s.verify) {
+  if (args.verify) {
     if (!wrong.empty()) return broken(wrong);
     if (chain.count() == 0) {
       fmt::print("The audit log is empty: no operator has done anything yet.\n");
@@ -96,7 +96,7 @@ int run_audit(const Context& context) {
   }
   for (const v1::Deed& deed : entries) {
     if (!s.target.empty() && deed.target() != s.target) continue;
-    if (deed.at().seconds() < s.since_seconds) continue;
+    if (deed.at().seconds() < args.since_seconds) continue;
     if (s.output == "json") {
       fmt::print("{}\n", to_json(deed));
       continue;

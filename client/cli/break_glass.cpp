@@ -68,10 +68,10 @@ int apply_all(const Context& context, Migrations& migrations, const MigrationPla
 
 }  // namespace
 
-int run_break_glass(const Context& context) {
+int run_break_glass(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.reason, "--reason", "the daemon's host is down, INC-1234")) return code;
-  auto opened = Migrations::open(context);
+  auto opened = Migrations::open(context, Reach::kPatiently);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
   Migrations& migrations = *opened;
   if (auto prepared = migrations.target().prepare(); !prepared)
@@ -90,8 +90,9 @@ int run_break_glass(const Context& context) {
   request.round = RoundId{"break-glass-" + request.incarnation.value};
   request.who = (s.party.empty() ? "" : s.party + " ") + actor_of(s);
   request.reason = s.reason;
-  request.attest_stopped = s.attest_stopped;
-  request.policy = s.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+  request.attest_stopped = args.attest_stopped;
+  request.policy =
+      args.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
   request.wait_max = database_wait_limit(s);
   const auto say = [&](const migration::Progress& progress) { narrate(context.narrator, "", progress); };
   context.narrator.warn(
@@ -115,7 +116,7 @@ int run_break_glass(const Context& context) {
       return give_up(kExitIndeterminate, migration::left_unfinished(*mark) + ". Nothing was applied.");
     }
     const bool no_old_code = !plan->beginning.empty();  // a first deployment
-    if (step.step.stage != Stage::kPreDeploy && !s.ignore_gate && !no_old_code) {
+    if (step.step.stage != Stage::kPreDeploy && !args.ignore_gate && !no_old_code) {
       const bool known = step.step.stage == Stage::kPostDeploy;
       return give_up(kExitGate, "step " + step.step.id.value +
                                     (known ? " is post-deploy" : " may be one that old code does not survive") +

@@ -70,17 +70,17 @@ void look_at_merged(const BranchFiles& files, const std::string& directory, cons
 }
 
 // The directory as it will be: the work tree, with what came to the base meanwhile.
-Result<Listing> as_merged(const Settings& settings, const BranchFiles& files, std::vector<Problem>& problems) {
+Result<Listing> as_merged(const Settings& settings, const CheckArgs& args, const BranchFiles& files,
+                          std::vector<Problem>& problems) {
   auto listing = list_directory(settings.dir, source_options(settings));
   if (!listing) return listing;
   for (const auto& [name, bytes] : files.merged) {
     if (files.added.contains(name)) {
       const std::string path = (fs::path(settings.dir) / name).string();
       if (is_migration(name)) {
-        problems.push_back(
-            {"MERGED_CHANGED", path, "1",
-             shown(path + ": " + settings.base + " has got a migration of this name as well; rebase on " +
-                   settings.base + ", and give this one another number")});
+        problems.push_back({"MERGED_CHANGED", path, "1",
+                            shown(path + ": " + args.base + " has got a migration of this name as well; rebase on " +
+                                  args.base + ", and give this one another number")});
       }
       continue;
     }
@@ -180,13 +180,13 @@ std::string for_github(std::string_view text, bool property) {
   return escaped;
 }
 
-std::string summary(const Settings& settings, const Verdict& verdict) {
+std::string summary(const CheckArgs& args, const Verdict& verdict) {
   if (!verdict.problems.empty()) {
     return fmt::format("this branch cannot ship in one pre-deploy, deploy, post-deploy: {} problem{}\n",
                        verdict.problems.size(), verdict.problems.size() == 1 ? "" : "s");
   }
   if (verdict.before.empty() && verdict.after.empty()) {
-    return "no new migrations since " + shown(settings.base) + "\n";
+    return "no new migrations since " + shown(args.base) + "\n";
   }
   return "this branch can ship in one pre-deploy, deploy, post-deploy\n  pre-deploy   " +
          (verdict.before.empty() ? "nothing" : joined(verdict.before)) + "\n  post-deploy  " +
@@ -197,7 +197,7 @@ std::string summary(const Settings& settings, const Verdict& verdict) {
          "\n";
 }
 
-std::string render(const Settings& settings, const Verdict& verdict) {
+std::string render(const Settings& settings, const CheckArgs& args, const Verdict& verdict) {
   if (settings.output == "json") {
     json::array problems;
     for (const Problem& problem : verdict.problems) {
@@ -206,7 +206,7 @@ std::string render(const Settings& settings, const Verdict& verdict) {
                                       {"line", std::stoll(problem.line)},
                                       {"message", problem.message}});
     }
-    return json::serialize(json::object{{"base", settings.base},
+    return json::serialize(json::object{{"base", args.base},
                                         {"ships", verdict.problems.empty()},
                                         {"pre_deploy", json::value_from(verdict.before)},
                                         {"post_deploy", json::value_from(verdict.after)},
@@ -227,28 +227,28 @@ std::string render(const Settings& settings, const Verdict& verdict) {
       text += problem.message + "\n\n";
     }
   }
-  return text + summary(settings, verdict);
+  return text + summary(args, verdict);
 }
 
 }  // namespace
 
-int run_check(const Context& context) {
+int run_command(const Context& context, const CheckArgs& args) {
   Settings settings = context.settings;
-  if (!settings.positional_directory.empty()) settings.dir = settings.positional_directory;
+  if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
     return fail(context, kExitUsage,
                 "the migrations directory is missing: syzygy check migrations/ --base origin/main, or dir = "
                 "\"migrations\" in syzygy.toml");
   }
-  if (const int code = require(context, settings.base, "--base", "origin/main")) return code;
+  if (const int code = require(context, args.base, "--base", "origin/main")) return code;
   Verdict verdict;
   if (auto there = list_directory(settings.dir, source_options(settings)); !there) {
     return fail(context, plan_exit_code(there.error()), there.error().message);
   }
-  const auto files = branch_files(settings.dir, settings.base);
+  const auto files = branch_files(settings.dir, args.base);
   if (!files) return fail(context, kExitUsage, files.error().message);
-  look_at_merged(*files, settings.dir, settings.base, verdict.problems);
-  const auto listing = as_merged(settings, *files, verdict.problems);
+  look_at_merged(*files, settings.dir, args.base, verdict.problems);
+  const auto listing = as_merged(settings, args, *files, verdict.problems);
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
   const auto migrations = read_listing(*listing, source_options(settings));
   if (migrations) {
@@ -258,7 +258,7 @@ int run_check(const Context& context) {
   } else {
     verdict.problems.push_back(problem_of(migrations.error()));
   }
-  const std::string text = render(settings, verdict);
+  const std::string text = render(settings, args, verdict);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
     return fail(context, kExitUsage, "the answer cannot be written to standard output");
   }

@@ -51,13 +51,20 @@ std::string help_hint(const std::string& command) {
 
 // What goes to the daemon as text must be text: Protobuf drops anything else on the way, and the daemon's answer would
 // be about that. Paths, addresses and the wrapped command are bytes, and stay here.
-std::string not_text(const Settings& s) {
+std::string not_text(const Settings& s, const Arguments& arguments) {
   std::vector<std::pair<std::string, std::string>> texts{
-      {"the target", s.target}, {"the party", s.party},       {"the party", s.excuse_party},
-      {"--release", s.release}, {"--reason", s.reason},       {"--actor", s.actor},
-      {"--round", s.round},     {"--plan-hash", s.plan_hash}, {"--incarnation", s.incarnation},
-      {"--app", s.application}, {"the name", s.who},
+      {"the target", s.target}, {"the party", s.party}, {"--release", s.release},
+      {"--reason", s.reason},   {"--actor", s.actor},   {"--app", s.application},
   };
+  std::visit(
+      [&texts](const auto& args) {
+        if constexpr (requires { args.excuse_party; }) texts.emplace_back("the party", args.excuse_party);
+        if constexpr (requires { args.round; }) texts.emplace_back("--round", args.round);
+        if constexpr (requires { args.plan_hash; }) texts.emplace_back("--plan-hash", args.plan_hash);
+        if constexpr (requires { args.incarnation; }) texts.emplace_back("--incarnation", args.incarnation);
+        if constexpr (requires { args.who; }) texts.emplace_back("the name", args.who);
+      },
+      arguments);
   for (const std::string& party : s.expect) texts.emplace_back("a party of --expect", party);
   for (const auto& [what, text] : texts) {
     if (!is_utf8(text)) return what + " \"" + printable(text) + "\" is not valid UTF-8";
@@ -65,8 +72,8 @@ std::string not_text(const Settings& s) {
   return {};
 }
 
-std::variant<Settings, Ends> parse(int argc, const char* const* argv,
-                                   const std::function<const char*(const std::string&)>& environment) {
+std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
+                                     const std::function<const char*(const std::string&)>& environment) {
   Settings s;
   CLI::App app{
       "syzygy: migrations that run once, when every cluster is there, and release everybody the moment they stand",
@@ -85,7 +92,7 @@ std::variant<Settings, Ends> parse(int argc, const char* const* argv,
   declare_files(app, commands, s);
 
   // Also behind the command, where one writes all the others.
-  for (const auto& [path, flags] : commands) flags.accept_config(config);
+  for (const auto& [path, flags] : commands.flags) flags.accept_config(config);
 
   if (const std::string wrong = unknown_command(app, argc, argv); !wrong.empty()) return Ends{2, wrong};
   std::string chosen;
@@ -115,13 +122,13 @@ std::variant<Settings, Ends> parse(int argc, const char* const* argv,
   const Configuration file = read_configuration(config.empty() ? "syzygy.toml" : config, !config.empty());
   if (!file.wrong.empty()) return Ends{2, "syzygy: " + shown(file.wrong) + "\n"};
   std::map<std::string, std::set<std::string>> keys;
-  for (const auto& [path, flags] : commands) flags.keys(keys[path.substr(0, path.find(' '))]);
+  for (const auto& [path, flags] : commands.flags) flags.keys(keys[path.substr(0, path.find(' '))]);
   if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty())
     return Ends{2, "syzygy: " + shown(wrong) + "\n"};
   if (const std::string wrong = read_tables(file.table, s); !wrong.empty())
     return Ends{2, "syzygy: " + shown(wrong) + "\n"};
   const auto told = [&](const std::string& key) { return configured(file.table, s.command, key); };
-  if (const std::string wrong = commands.at(chosen).fill(environment, told); !wrong.empty()) {
+  if (const std::string wrong = commands.flags.at(chosen).fill(environment, told); !wrong.empty()) {
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
   }
   if (const std::string& after = s.stages.after;
@@ -130,15 +137,16 @@ std::variant<Settings, Ends> parse(int argc, const char* const* argv,
                        "\", and must be the number of a migration, such as 0042" + help_hint(chosen)};
   }
   if (!s.ca_file.empty()) s.tls = true;
-  if (!s.positional_target.empty()) s.target = s.positional_target;
-  if (const std::string wrong = not_text(s); !wrong.empty()) return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
-  return s;
+  Arguments& arguments = commands.arguments.at(s.command);
+  if (const std::string wrong = not_text(s, arguments); !wrong.empty())
+    return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
+  return Invocation{std::move(s), std::move(arguments)};
 }
 
 }  // namespace
 
-std::variant<Settings, Ends> parse_command_line(int argc, const char* const* argv,
-                                                const std::function<const char*(const std::string&)>& environment) {
+std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
+                                                  const std::function<const char*(const std::string&)>& environment) {
   auto parsed = parse(argc, argv, environment);
   // A complaint repeats what was typed, which may be an address in the wrong place.
   if (Ends* ends = std::get_if<Ends>(&parsed); ends != nullptr && ends->code != 0) {

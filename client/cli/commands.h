@@ -1,9 +1,11 @@
-// commands.h - one function per command: from Settings to an exit code. Each prints what a person or a pipeline needs.
+// commands.h - one function per command: from its options to an exit code. Each prints what a person or a pipeline
+// needs.
 #pragma once
 
 #include <memory>
 #include <stop_token>
 
+#include "client/cli/arguments.h"
 #include "client/cli/narrator.h"
 #include "client/cli/settings.h"
 #include "client/cpp/client.h"
@@ -18,27 +20,29 @@ struct Context {
   std::stop_token quit;  // requested with `stop`
 };
 
-int run_migrate(const Context& context);      // migrate.cpp
-int run_break_glass(const Context& context);  // break_glass.cpp: migrate --break-glass
-int run_exec(const Context& context);         // exec.cpp
-int run_wait(const Context& context);         // wait.cpp
-int run_vote(const Context& context);         // vote.cpp
-int run_presence(const Context& context);     // presence.cpp: presence, list, confirm-gone, forget, exempt, gate
-int run_sidecar(const Context& context);      // sidecar.cpp
-int run_status(const Context& context);       // status.cpp
-int run_target(const Context& context);       // target_command.cpp: target set, excuse, rebind
-int run_history(const Context& context);      // history.cpp: history, adopt, accept, repair
-int run_guard(const Context& context);        // guard.cpp: guard, guard install, guard remove
-int run_sever(const Context& context);        // operator.cpp
-int run_leave(const Context& context);        // operator.cpp
-int run_resolve(const Context& context);      // operator.cpp
-int run_lint(const Context& context);         // lint.cpp
-int run_split(const Context& context);        // split.cpp
-int run_plan(const Context& context);         // plan.cpp
-int run_check(const Context& context);        // check.cpp
-int run_explain(const Context& context);      // explain.cpp
-int run_doctor(const Context& context);       // doctor.cpp
-int run_audit(const Context& context);        // audit.cpp
+// One overload per command, each in the file of that name; sever, leave and resolve are in operator.cpp.
+int run_command(const Context& context, const MigrateArgs& args);
+int run_command(const Context& context, const ExecArgs& args);
+int run_command(const Context& context, const WaitArgs& args);
+int run_command(const Context& context, const VoteArgs& args);
+int run_command(const Context& context, const PresenceArgs& args);
+int run_command(const Context& context, const SidecarArgs& args);
+int run_command(const Context& context, const StatusArgs& args);
+int run_command(const Context& context, const TargetArgs& args);
+int run_command(const Context& context, const HistoryArgs& args);
+int run_command(const Context& context, const GuardArgs& args);
+int run_command(const Context& context, const SeverArgs& args);
+int run_command(const Context& context, const LeaveArgs& args);
+int run_command(const Context& context, const ResolveArgs& args);
+int run_command(const Context& context, const LintArgs& args);
+int run_command(const Context& context, const SplitArgs& args);
+int run_command(const Context& context, const PlanArgs& args);
+int run_command(const Context& context, const CheckArgs& args);
+int run_command(const Context& context, const ExplainArgs& args);
+int run_command(const Context& context, const DoctorArgs& args);
+int run_command(const Context& context, const AuditArgs& args);
+
+int run_break_glass(const Context& context, const MigrateArgs& args);  // migrate --break-glass
 
 // Opens the client of the daemon; on an error says it, and gives its exit code in `code`.
 std::shared_ptr<Client> open_client(const Context& context, int& code);

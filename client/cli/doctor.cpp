@@ -318,6 +318,6 @@ class Doctor {
 
 }  // namespace
 
-int run_doctor(const Context& context) { return Doctor(context).run(); }
+int run_command(const Context& context, const DoctorArgs&) { return Doctor(context).run(); }
 
 }  // namespace syzygy::cli

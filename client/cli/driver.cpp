@@ -384,7 +384,6 @@ SessionOptions session_options(const Settings& settings) {
   options.lease = settings.lease;
   options.voter_only = settings.voter_only;
   options.fail_on_divergence = settings.on_divergence == "fail";
-  options.again = settings.again;
   if (settings.vote) options.vote_for = settings.vote_for;
   options.hold = settings.hold;
   char host[256] = "";

@@ -26,8 +26,8 @@ constexpr Duration kSessionsMax{5'000};  // for the sessions of a stopped child 
 
 class ExecRunner : public Runner {
  public:
-  ExecRunner(const Context& context, std::unique_ptr<migration::Target> target)
-      : context_(context), target_(std::move(target)) {}
+  ExecRunner(const Context& context, const ExecArgs& args, std::unique_ptr<migration::Target> target)
+      : context_(context), args_(args), target_(std::move(target)) {}
 
   void attach(Session& session) { session_ = &session; }
 
@@ -36,10 +36,10 @@ class ExecRunner : public Runner {
     const PlanStage stage = s.pre_deploy    ? PlanStage::kPreDeploy
                             : s.post_deploy ? PlanStage::kPostDeploy
                                             : PlanStage::kAll;
-    const OnApplierLost lost = s.on_applier_lost == "retry" ? OnApplierLost::kRetry : OnApplierLost::kStop;
+    const OnApplierLost lost = args_.on_applier_lost == "retry" ? OnApplierLost::kRetry : OnApplierLost::kStop;
     Pending pending;
-    pending.plan = to_proto(opaque_plan(TargetName{s.target}, stage, s.plan_hash, lost));
-    pending.checked = s.checked;
+    pending.plan = to_proto(opaque_plan(TargetName{s.target}, stage, args_.plan_hash, lost));
+    pending.checked = args_.checked;
     if (target_ == nullptr) return pending;
     auto snapshot = target_->snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
@@ -69,8 +69,7 @@ class ExecRunner : public Runner {
     const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
     std::string told;
     const auto say = [&](const migration::Progress& p) {
-      if (p.kind != migration::Progress::Kind::kWarning)
-        session_->progress(to_proto(context_.settings.plan_hash, 0, p));
+      if (p.kind != migration::Progress::Kind::kWarning) session_->progress(to_proto(args_.plan_hash, 0, p));
       if (p.text != told) narrate(context_.narrator, "", p);
       told = p.text;
     };
@@ -100,7 +99,6 @@ class ExecRunner : public Runner {
   }
 
   RunEnd run(const v1::Round& round, Token token, std::size_t) override {
-    const Settings& s = context_.settings;
     const migration::RunInfo info = info_of(RoundId{round.id()}, token);
     std::vector<std::pair<std::string, std::string>> environment{{"SYZYGY_ROUND", round.id()},
                                                                  {"SYZYGY_TOKEN", std::to_string(token.value)}};
@@ -110,23 +108,23 @@ class ExecRunner : public Runner {
       if (!more) return failed("the command was not started: " + more.error().message, kExitFailed);
       environment.insert(environment.end(), more->begin(), more->end());
     }
-    if (s.child_lock_timeout.count() > 0) add_lock_timeout(environment);
+    if (args_.lock_timeout.count() > 0) add_lock_timeout(environment);
     Child child;
     SYZYGY_KILL_POINT("applier.before_step");
     // This process may have stood still since it was told to run: nothing is started under a token that is lost.
     if (const Session::MustStop why = session_->must_stop(); why != Session::MustStop::kNo) {
       return left_cleanly(token, reason_of(why) + " before the command was started; nothing was run");
     }
-    if (const int code = child.start(s.child, environment); code != 0) {
-      return failed("the command " + s.child.front() + (code == 127 ? " was not found" : " cannot be executed") +
+    if (const int code = child.start(args_.child, environment); code != 0) {
+      return failed("the command " + args_.child.front() + (code == 127 ? " was not found" : " cannot be executed") +
                         "; nothing was run",
                     code);
     }
-    context_.narrator.say(fmt::format("running {} (pid {})", s.child.front(), child.pid()));
+    context_.narrator.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
     migration::Progress started;
-    started.text = "runs " + s.child.front();
-    session_->progress(to_proto(s.plan_hash, 0, started));
-    const BootTime until = s.apply_timeout.count() > 0 ? BootClock::now() + s.apply_timeout : BootTime::max();
+    started.text = "runs " + args_.child.front();
+    session_->progress(to_proto(args_.plan_hash, 0, started));
+    const BootTime until = args_.apply_timeout.count() > 0 ? BootClock::now() + args_.apply_timeout : BootTime::max();
     while (!child.ended_within(kTurn)) {
       context_.narrator.tick();
       const Session::MustStop why = session_->must_stop();
@@ -136,10 +134,10 @@ class ExecRunner : public Runner {
     SYZYGY_KILL_POINT("applier.after_step");
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(token, session_->incarnation()));
     if (child.code() != 0)
-      return failed(fmt::format("{} ended with code {}", s.child.front(), child.code()), child.code());
+      return failed(fmt::format("{} ended with code {}", args_.child.front(), child.code()), child.code());
     RunReported done;
     done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
-    done.result.message = s.child.front() + " ended well";
+    done.result.message = args_.child.front() + " ended well";
     done.result.steps_done = 1;
     done.result.session_ended = true;
     return done;
@@ -186,7 +184,7 @@ class ExecRunner : public Runner {
   // is left.
   RunEnd stopped(Child& child, const migration::RunInfo& info, Session::MustStop why) {
     const std::string reason = reason_of(why);
-    context_.narrator.say(reason + ": stopping " + context_.settings.child.front());
+    context_.narrator.say(reason + ": stopping " + args_.child.front());
     child.stop(kGrace);
     if (target_ != nullptr) {
       const auto left = target_->end_sessions_of(info, kSessionsMax);
@@ -204,7 +202,7 @@ class ExecRunner : public Runner {
   }
 
   void add_lock_timeout(std::vector<std::pair<std::string, std::string>>& environment) const {
-    const std::string option = fmt::format("-c lock_timeout={}", context_.settings.child_lock_timeout.count());
+    const std::string option = fmt::format("-c lock_timeout={}", args_.lock_timeout.count());
     const auto set = std::ranges::find(environment, "PGOPTIONS", &std::pair<std::string, std::string>::first);
     if (set != environment.end()) {
       set->second += " " + option;
@@ -218,64 +216,67 @@ class ExecRunner : public Runner {
   }
 
   const Context& context_;
+  const ExecArgs& args_;
   std::unique_ptr<migration::Target> target_;
   Session* session_ = nullptr;
   std::optional<Error> barred_;
 };
 
 // Why the target's guard of DDL does not do what --mode asks for; "" where it does.
-std::string guard_lacks(const Settings& s, migration::Target& target) {
+std::string guard_lacks(const ExecArgs& args, migration::Target& target) {
   const auto fencing = target.fencing();
   if (!fencing) return fencing.error().message;
   const auto guard = target.ddl_guard();
   if (!guard) return guard.error().message;
-  const std::string install = "; let a superuser run: syzygy guard install --mode " + s.mode + " --database URL";
+  const std::string install = "; let a superuser run: syzygy guard install --mode " + args.mode + " --database URL";
   if (guard->mode == migration::DdlGuard::Mode::kNone)
-    return target.describe() + " has no guard of DDL, which --mode " + s.mode + " asks for" + install;
+    return target.describe() + " has no guard of DDL, which --mode " + args.mode + " asks for" + install;
   if (!guard->enabled) return "the guard of DDL in " + target.describe() + " is disabled" + install;
-  if (s.mode == "require" && guard->mode != migration::DdlGuard::Mode::kRequire)
+  if (args.mode == "require" && guard->mode != migration::DdlGuard::Mode::kRequire)
     return "the guard of DDL in " + target.describe() + " lets DDL without a token pass" + install;
   if (!fencing->outside_transaction)
     return "a pooler stands between this host and " + target.describe() +
-           ": it refuses or drops the session settings that carry the token, so --mode " + s.mode +
+           ": it refuses or drops the session settings that carry the token, so --mode " + args.mode +
            " cannot work; give --database (and the command) the server's own address";
   return "";
 }
 
 }  // namespace
 
-int run_exec(const Context& context) {
+int run_command(const Context& context, const ExecArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, s.party, "--party", "eu-west")) return code;
-  if (const int code = require(context, s.plan_hash, "--plan-hash", "build-1234")) return code;
-  if (!check_name("plan hash", s.plan_hash)) {
+  if (const int code = require(context, args.plan_hash, "--plan-hash", "build-1234")) return code;
+  if (!check_name("plan hash", args.plan_hash)) {
     return fail(context, kExitUsage,
                 fmt::format("--plan-hash is \"{}\", {} bytes; it takes 1 to {} bytes of printable UTF-8, such as a "
                             "build's id or a hash of what the command would apply",
-                            printable(s.plan_hash), s.plan_hash.size(), kNameBytesMax));
+                            printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
   }
   if (s.pre_deploy && s.post_deploy)
     return fail(context, kExitUsage, "--pre-deploy and --post-deploy exclude each other");
-  if (s.child_lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
+  if (args.lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
     return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
   std::unique_ptr<migration::Target> target;
   if (!s.database.empty()) {
-    auto opened = migration::open_target(s.database, target_options(context));
+    auto opened = migration::open_target(s.database, target_options(context, Reach::kPatiently));
     if (!opened) return fail(context, kExitDatabase, opened.error().message);
     target = std::move(*opened);
     if (auto prepared = target->prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);
-    if (s.mode != "settings") {
-      if (const std::string lacks = guard_lacks(s, *target); !lacks.empty()) return fail(context, kExitDatabase, lacks);
+    if (args.mode != "settings") {
+      if (const std::string lacks = guard_lacks(args, *target); !lacks.empty())
+        return fail(context, kExitDatabase, lacks);
     }
-  } else if (s.mode != "settings") {
-    return fail(context, kExitUsage, "--mode " + s.mode + " needs --database: the guard of DDL is looked for there");
+  } else if (args.mode != "settings") {
+    return fail(context, kExitUsage, "--mode " + args.mode + " needs --database: the guard of DDL is looked for there");
   }
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  ExecRunner runner(context, std::move(target));
+  ExecRunner runner(context, args, std::move(target));
   SessionOptions options = session_options(s);
+  options.again = args.again;
   options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };
   Session session(client, std::move(options), &context.stop);
   runner.attach(session);

@@ -146,7 +146,7 @@ std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, c
                                          const std::string& help) {
   CLI::App* sub = parent.add_subcommand(name, help);
   const std::string path = parent.get_parent() == nullptr ? name : parent.get_name() + " " + name;
-  return {sub, &commands.emplace(path, Flags(sub)).first->second};
+  return {sub, &commands.flags.emplace(path, Flags(sub)).first->second};
 }
 
 void add_daemon(Flags& flags, Settings& s) {

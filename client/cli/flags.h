@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/arguments.h"
 #include "client/cli/settings.h"
 
 namespace syzygy::cli {
@@ -56,7 +57,16 @@ class Flags {
   std::vector<std::pair<std::string, CLI::Option*>> options_;
 };
 
-using Commands = std::map<std::string, Flags>;  // by what is typed: "target set"
+struct Commands {
+  std::map<std::string, Flags> flags;          // by what is typed: "target set"
+  std::map<std::string, Arguments> arguments;  // by its first word
+
+  // Where the parser stores the options of that command. The reference is valid as long as this object.
+  template <class Args>
+  Args& arguments_of(const std::string& command) {
+    return arguments[command].template emplace<Args>();
+  }
+};
 
 std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, const std::string& name,
                                          const std::string& help);

@@ -32,9 +32,9 @@ int show(const Context& context, migration::Target& target) {
   return kExitOk;
 }
 
-int install(const Context& context, migration::Target& target) {
+int install(const Context& context, const GuardArgs& args, migration::Target& target) {
   const Settings& s = context.settings;
-  DdlGuard guard{s.guard_mode == "require" ? DdlGuard::Mode::kRequire : DdlGuard::Mode::kReject, s.allow_roles, true};
+  DdlGuard guard{args.mode == "require" ? DdlGuard::Mode::kRequire : DdlGuard::Mode::kReject, args.allow_roles, true};
   if (guard.mode == DdlGuard::Mode::kReject && !guard.roles.empty()) {
     return fail(context, kExitUsage, "--allow-role lets DDL pass that has no token: it needs --mode require");
   }
@@ -45,7 +45,7 @@ int install(const Context& context, migration::Target& target) {
   }
   const auto script = target.ddl_guard_script(guard);
   if (!script) return fail(context, kExitDatabase, script.error().message);
-  if (s.print_only) {
+  if (args.print_only) {
     fmt::print("begin;\n{}commit;\n", *script);
     return kExitOk;
   }
@@ -65,12 +65,12 @@ int remove(const Context& context, migration::Target& target) {
 
 }  // namespace
 
-int run_guard(const Context& context) {
+int run_command(const Context& context, const GuardArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://postgres@db/orders")) return code;
   auto target = migration::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error().message);
-  if (s.subcommand == "install") return install(context, **target);
+  if (s.subcommand == "install") return install(context, args, **target);
   if (s.subcommand == "remove") return remove(context, **target);
   return show(context, **target);
 }

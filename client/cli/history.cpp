@@ -116,7 +116,7 @@ Result<bool> record_interrupted(const Settings& settings, Migrations& migrations
   return true;
 }
 
-int adopt(const Context& context) {
+int adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
@@ -125,11 +125,11 @@ int adopt(const Context& context) {
   if (auto prepared = opened->target().prepare(); !prepared)
     return fail(context, kExitDatabase, prepared.error().message);
   std::optional<StepId> at;
-  if (!s.at.empty()) at = StepId{s.at};
+  if (!args.at.empty()) at = StepId{args.at};
   const auto recorded = at ? record_interrupted(s, *opened, *at) : false;
   if (!recorded) return fail(context, plan_exit_code(recorded.error()), recorded.error().message);
   if (*recorded) {
-    fmt::print("adopted 1 migration from --at {}\n", s.at);
+    fmt::print("adopted 1 migration from --at {}\n", args.at);
     return kExitOk;
   }
   const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
@@ -144,7 +144,7 @@ int adopt(const Context& context) {
   return kExitOk;
 }
 
-int accept(const Context& context) {
+int accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
@@ -152,7 +152,7 @@ int accept(const Context& context) {
   auto opened = Migrations::open(context);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
   for (const Migration& migration : opened->directory()) {
-    if (!same_id(migration.id, StepId{s.step})) continue;
+    if (!same_id(migration.id, StepId{args.step})) continue;
     if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
     if (auto prepared = opened->target().prepare(); !prepared)
       return fail(context, kExitDatabase, prepared.error().message);
@@ -162,16 +162,16 @@ int accept(const Context& context) {
                before->substr(0, 12));
     return kExitOk;
   }
-  return fail(context, kExitPlan, "the directory " + s.dir + " has no migration " + s.step);
+  return fail(context, kExitPlan, "the directory " + s.dir + " has no migration " + args.step);
 }
 
-int repair(const Context& context) {
+int repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.reason, "--reason", "looked: the index is INVALID, dropped it")) return code;
   auto target = migration::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error().message);
-  const auto mark = (*target)->repair(StepId{s.step}, actor_of(s), s.reason);
+  const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
   if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error().message);
   fmt::print("repaired {}, which round {} began: it may run again\n", mark->id.value, mark->round.value);
   return kExitOk;
@@ -179,10 +179,10 @@ int repair(const Context& context) {
 
 }  // namespace
 
-int run_history(const Context& context) {
-  if (context.settings.subcommand == "adopt") return adopt(context);
-  if (context.settings.subcommand == "accept") return accept(context);
-  if (context.settings.subcommand == "repair") return repair(context);
+int run_command(const Context& context, const HistoryArgs& args) {
+  if (context.settings.subcommand == "adopt") return adopt(context, args);
+  if (context.settings.subcommand == "accept") return accept(context, args);
+  if (context.settings.subcommand == "repair") return repair(context, args);
   if (!context.settings.database.empty()) return of_database(context);
   if (context.settings.target.empty()) {
     return fail(

@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
-#include <map>
 #include <set>
 #include <string>
 
@@ -44,23 +43,14 @@ int columns() {
   return ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 80;
 }
 
-int run(const syzygy::cli::Context& context) {
-  using namespace syzygy::cli;
-  static const std::map<std::string, int (*)(const Context&)> kCommands{
-      {"migrate", run_migrate}, {"exec", run_exec},         {"status", run_status},   {"target", run_target},
-      {"history", run_history}, {"sever", run_sever},       {"leave", run_leave},     {"resolve", run_resolve},
-      {"doctor", run_doctor},   {"lint", run_lint},         {"explain", run_explain}, {"guard", run_guard},
-      {"split", run_split},     {"plan", run_plan},         {"check", run_check},     {"wait", run_wait},
-      {"vote", run_vote},       {"presence", run_presence}, {"sidecar", run_sidecar}, {"audit", run_audit},
-  };
-  return kCommands.at(context.settings.command)(context);
-}
-
 // What such a command prints is all that it does.
-bool only_shows(const syzygy::cli::Settings& s) {
+bool only_shows(const syzygy::cli::Invocation& invocation) {
+  using namespace syzygy::cli;
+  const Settings& s = invocation.settings;
   static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint", "explain", "split", "plan", "check"};
-  if (s.command == "migrate") return s.plan_only;
-  if (s.command == "history" || s.command == "guard") return s.subcommand.empty() || s.print_only;
+  if (const auto* args = std::get_if<MigrateArgs>(&invocation.arguments)) return args->plan_only;
+  if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
+  if (s.command == "history") return s.subcommand.empty();
   if (s.command == "presence") return s.subcommand.empty() || s.subcommand == "list";
   return kAlways.contains(s.command);
 }
@@ -96,14 +86,16 @@ int run(int argc, char** argv) {
       std::fputs(ends->text.c_str(), ends->code == 0 ? stdout : stderr);
       return shown() ? ends->code : not_shown(ends->code, shows);
     }
-    shows = only_shows(std::get<Settings>(parsed));
+    const auto& invocation = std::get<Invocation>(parsed);
+    shows = only_shows(invocation);
     static syzygy::StopSource stop;
     stop_source = &stop;
-    end_on_signal(begins_with_reading(std::get<Settings>(parsed).command));
+    end_on_signal(begins_with_reading(invocation.settings.command));
     listen_to_signals();
     Narrator narrator(::isatty(STDERR_FILENO) == 1, columns());
     const SignalToken quit(stop);
-    const int code = run(Context{std::get<Settings>(parsed), narrator, stop, quit.token()});
+    const Context context{invocation.settings, narrator, stop, quit.token()};
+    const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
     return shown() ? code : not_shown(code, shows);
   } catch (const std::exception& error) {
     if (std::ferror(stdout) != 0) return not_shown(kExitOk, shows);  // what fmt::print() says of it

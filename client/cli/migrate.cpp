@@ -20,7 +20,8 @@ namespace {
 
 class NativeRunner : public Runner {
  public:
-  NativeRunner(const Context& context, Migrations migrations) : context_(context), migrations_(std::move(migrations)) {}
+  NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations)
+      : context_(context), args_(args), migrations_(std::move(migrations)) {}
 
   void attach(Session& session) { session_ = &session; }
 
@@ -95,8 +96,8 @@ class NativeRunner : public Runner {
     request.incarnation = session_->incarnation();
     request.round = RoundId{elected.round.id()};
     request.fenced = fenced_;
-    request.policy = context_.settings.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate
-                                                                 : migration::BlockedPolicy::kWait;
+    request.policy =
+        args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
     request.wait_max = std::min(database_wait_limit(context_.settings), time_left(*session_));
     const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
     const auto on_progress = [this](const migration::Progress& progress) { report({}, 0, progress); };
@@ -154,7 +155,7 @@ class NativeRunner : public Runner {
     observer.on_progress = [&](std::size_t index, const migration::Progress& progress) {
       report(plan.steps[index].id.value, index, progress);
     };
-    const StopWatch stop(*session_, context_.settings.apply_timeout, fenced_ ? heeded_by_fenced : heeded_by_unfenced);
+    const StopWatch stop(*session_, args_.apply_timeout, fenced_ ? heeded_by_fenced : heeded_by_unfenced);
     const migration::RunSummary summary = migration::apply_steps(migrations_.target(), request, observer, stop.token());
     const Stopping at{info, plan, summary.index, stop};
     return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
@@ -218,8 +219,7 @@ class NativeRunner : public Runner {
 
   RunEnd end_of(const migration::Cancelled& cancelled, const Stopping& at) {
     if (at.stop.timed_out()) {
-      return failed(
-          at, "stopped after --apply-timeout " + duration_text(context_.settings.apply_timeout) + ", rolled back");
+      return failed(at, "stopped after --apply-timeout " + duration_text(args_.apply_timeout) + ", rolled back");
     }
     const bool severed = session_->must_stop() == Session::MustStop::kSevered;
     RunLeft left;
@@ -300,6 +300,7 @@ class NativeRunner : public Runner {
   }
 
   const Context& context_;
+  const MigrateArgs& args_;
   Migrations migrations_;
   Session* session_ = nullptr;
   int holder_told_ = 0;
@@ -315,7 +316,7 @@ class NativeRunner : public Runner {
 
 }  // namespace
 
-int run_migrate(const Context& context) {
+int run_command(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
   for (const auto& [value, flag, example] : {std::tuple(s.target, "--target", "orders-prod"),
                                              std::tuple(s.database, "--database", "postgresql://orders@db/orders"),
@@ -326,14 +327,14 @@ int run_migrate(const Context& context) {
     return fail(context, kExitUsage,
                 "--pre-deploy and --post-deploy exclude each other; leave both out to apply whatever is pending");
   }
-  if (!s.plan_only && !s.break_glass) {
+  if (!args.plan_only && !args.break_glass) {
     if (const int code = require(context, s.party, "--party", "eu-west")) return code;
   }
-  auto opened = Migrations::open(context);
+  auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kPatiently);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
-  if (!s.plan_only) end_on_signal(false);
-  if (s.break_glass) return run_break_glass(context);
-  if (s.plan_only) {
+  if (!args.plan_only) end_on_signal(false);
+  if (args.break_glass) return run_break_glass(context, args);
+  if (args.plan_only) {
     auto looked = opened->look();
     if (!looked) return fail(context, plan_exit_code(looked.error()), looked.error().message);
     return show_plan(context, opened->describe(), looked->plan);
@@ -342,7 +343,7 @@ int run_migrate(const Context& context) {
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  NativeRunner runner(context, std::move(*opened));
+  NativeRunner runner(context, args, std::move(*opened));
   SessionOptions options = session_options(s);
   options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };
   options.look = [&](const v1::Plan& plan) { return runner.look(plan); };

@@ -24,7 +24,7 @@ Dialect dialect_of(const std::string& database_url) {
   return address::kind_of(database_url) == address::Kind::kSqlite ? Dialect::kSqlite : Dialect::kPostgres;
 }
 
-migration::TargetOptions target_options(const Context& context) {
+migration::TargetOptions target_options(const Context& context, Reach reach) {
   const Settings& settings = context.settings;
   migration::TargetOptions options;
   options.application = settings.application;
@@ -36,8 +36,7 @@ migration::TargetOptions target_options(const Context& context) {
   if (settings.lease.count() > 0) options.lease = settings.lease;
   options.replicas = settings.replicas;
   options.quit = context.quit;
-  // A pipeline may come before its database has started, as before its daemon; who looks wants to see that.
-  if ((settings.command == "migrate" && !settings.plan_only) || settings.command == "exec") {
+  if (reach == Reach::kPatiently) {
     options.reach_within = settings.connect_timeout;
     options.on_unreachable = [&context](const std::string& why) {
       context.narrator.warn(why + " Trying for " + duration_text(context.settings.connect_timeout) +
@@ -143,7 +142,7 @@ SourceOptions source_options(const Settings& settings, std::vector<std::string>*
   return options;
 }
 
-Result<Migrations> Migrations::open(const Context& context) {
+Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const Settings& settings = context.settings;
   Migrations migrations;
   migrations.request_ = plan_request(settings);
@@ -159,7 +158,7 @@ Result<Migrations> Migrations::open(const Context& context) {
   Project project = project_of(*listing, source);
   listing = Listing{};  // its texts may be large
   migrations.format_ = std::move(project.format);
-  migrations.options_ = target_options(context);
+  migrations.options_ = target_options(context, reach);
   migrations.options_.schemas = schemas_for(context, std::move(project.schemas));
   auto target = migration::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());

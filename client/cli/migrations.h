@@ -3,6 +3,7 @@
 // The directory is read once; the database each time. Belongs to one thread, as its Target does.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -15,6 +16,10 @@
 
 namespace syzygy::cli {
 
+// A pipeline may start before its database, as before its daemon, and waits for --connect-timeout. A command that only
+// inspects the database reports that at once.
+enum class Reach : std::uint8_t { kOnce, kPatiently };
+
 struct Looked {
   migration::Snapshot snapshot;
   MigrationPlan plan;
@@ -23,7 +28,7 @@ struct Looked {
 class Migrations {
  public:
   // Errors: those of read_directory() and open_target(); plan_exit_code() tells 65 from 66.
-  static Result<Migrations> open(const Context& context);
+  static Result<Migrations> open(const Context& context, Reach reach = Reach::kOnce);
 
   // Reads the history and makes the plan. An unadopted history of another tool, or a fence of another
   // target's name, is an error that names the command.
@@ -56,7 +61,7 @@ Dialect dialect_of(const Settings& settings);
 PlanRequest plan_request(const Settings& settings);
 // How the directory is to be read. `notes`: gets a line for each file that is passed over.
 SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
-migration::TargetOptions target_options(const Context& context);
+migration::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
 // How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
 // shorter of --timeout and --lock-patience.
 Duration database_wait_limit(const Settings& settings);

@@ -163,7 +163,7 @@ bool in_a_round(const v1::Target& target, const std::string& incarnation) {
 
 }  // namespace
 
-int run_sever(const Context& context) {
+int run_command(const Context& context, const SeverArgs& args) {
   if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, context.settings.reason, "--reason", "wrong plan")) return code;
   int code = 0;
@@ -172,7 +172,7 @@ int run_sever(const Context& context) {
   v1::SeverRequest request;
   *request.mutable_request() = fresh_request();
   request.set_target(context.settings.target);
-  request.set_round_id(context.settings.round);
+  request.set_round_id(args.round);
   request.set_reason(context.settings.reason);
   request.set_actor(actor_of(context.settings));
   const auto answer = client->sever(request, bound(context));
@@ -181,36 +181,35 @@ int run_sever(const Context& context) {
   return kExitOk;
 }
 
-int run_leave(const Context& context) {
+int run_command(const Context& context, const LeaveArgs& args) {
   if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
-  if (const int code =
-          require(context, context.settings.incarnation, "--incarnation", "as syzygy status --output json names it"))
+  if (const int code = require(context, args.incarnation, "--incarnation", "as syzygy status --output json names it"))
     return code;
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
   v1::LeaveRequest request;
-  request.mutable_request()->set_incarnation(context.settings.incarnation);
+  request.mutable_request()->set_incarnation(args.incarnation);
   request.mutable_request()->set_sequence(kOperatorSequence);
   request.set_target(context.settings.target);
   request.set_reason("taken out by " + actor_of(context.settings) +
                      (context.settings.reason.empty() ? "" : ": " + context.settings.reason));
   const auto answer = client->leave(request, bound(context));
   if (!answer) return fail(context, answer.error());
-  if (!in_a_round(answer->target(), context.settings.incarnation)) {
+  if (!in_a_round(answer->target(), args.incarnation)) {
     return fail(context, kExitUsage,
-                "no process " + shown(context.settings.incarnation) + " is in a round of " + context.settings.target +
+                "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target +
                     "; syzygy status --target " + context.settings.target + " --output json names those that are");
   }
   show(context, answer->target());
   return kExitOk;
 }
 
-int run_resolve(const Context& context) {
+int run_command(const Context& context, const ResolveArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, s.reason, "--reason", "looked: the index is built")) return code;
-  if (s.database.empty() && !s.attest_database_gone && !s.attest_stopped) {
+  if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
     return fail(context, kExitUsage,
                 "pass --database, so that the target itself can say how the round ended, or --attest-database-gone if "
                 "it no longer exists. Of a command that has none, look how it ended, then: syzygy resolve "
@@ -223,7 +222,7 @@ int run_resolve(const Context& context) {
   get.set_target(s.target);
   const auto seen = client->get_target(get, bound(context));
   if (!seen) return fail(context, seen.error());
-  const v1::Round* round = indeterminate(seen->target(), s.round);
+  const v1::Round* round = indeterminate(seen->target(), args.round);
   if (round == nullptr)
     return fail(context, kExitUsage,
                 "no round of " + s.target + " is INDETERMINATE; see syzygy status --target " + s.target);
@@ -243,7 +242,7 @@ int run_resolve(const Context& context) {
   *begin.mutable_request() = fresh_request();
   begin.set_target(s.target);
   begin.set_round_id(round->id());
-  begin.set_revision(s.revision != 0 ? s.revision : seen->target().revision());
+  begin.set_revision(args.revision != 0 ? args.revision : seen->target().revision());
   begin.set_actor(actor_of(s));
   begin.set_reason(s.reason);
   begin.set_phase(v1::ResolveRequest::PHASE_BEGIN);
@@ -254,16 +253,16 @@ int run_resolve(const Context& context) {
   finish.mutable_request()->set_sequence(begin.request().sequence() + 1);
   finish.set_phase(v1::ResolveRequest::PHASE_FINISH);
   finish.set_token(begun->token());
-  finish.set_attest_stopped(s.attest_stopped);
-  finish.set_attest_database_gone(s.attest_database_gone);
-  finish.set_verdict(s.verdict == "succeeded" ? v1::ROUND_STATE_SUCCEEDED
-                     : s.verdict == "failed"  ? v1::ROUND_STATE_FAILED
-                                              : v1::ROUND_STATE_UNSPECIFIED);
+  finish.set_attest_stopped(args.attest_stopped);
+  finish.set_attest_database_gone(args.attest_database_gone);
+  finish.set_verdict(args.verdict == "succeeded" ? v1::ROUND_STATE_SUCCEEDED
+                     : args.verdict == "failed"  ? v1::ROUND_STATE_FAILED
+                                                 : v1::ROUND_STATE_UNSPECIFIED);
   if (target != nullptr) {
     if (auto claimed = claim_and_read(context, *target, round->id(), finish); !claimed) return refused(claimed.error());
   }
-  const bool attested = s.attest_stopped || s.attest_database_gone;
-  if (!finish.has_found() && (s.verdict.empty() || !attested)) {
+  const bool attested = args.attest_stopped || args.attest_database_gone;
+  if (!finish.has_found() && (args.verdict.empty() || !attested)) {
     return fail(context, kExitUsage,
                 "the target does not say how the round ended; look at the database, make sure that processes and "
                 "sessions of the lost run are gone, then: syzygy resolve --attest-stopped --as failed (or, if it did "

@@ -54,8 +54,9 @@ int refuse(const Context& context, const Error& error) {
 }
 
 // What stands on the revision counts as applied.
-Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const std::vector<Migration>& migrations) {
-  auto changed = changed_since(settings.dir, settings.since);
+Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,
+                                            const std::vector<Migration>& migrations) {
+  auto changed = changed_since(settings.dir, args.since);
   if (!changed) return std::unexpected(changed.error());
   std::vector<AppliedStep> applied;
   for (const Migration& migration : migrations) {
@@ -125,9 +126,9 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
   return kExitOk;
 }
 
-int run_plan(const Context& context) {
+int run_command(const Context& context, const PlanArgs& args) {
   Settings settings = context.settings;
-  if (!settings.positional_directory.empty()) settings.dir = settings.positional_directory;
+  if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
     return fail(context, kExitUsage,
                 "the migrations directory is missing: syzygy plan migrations/, or dir = \"migrations\" in syzygy.toml");
@@ -136,7 +137,7 @@ int run_plan(const Context& context) {
     return fail(context, kExitUsage,
                 "--pre-deploy and --post-deploy exclude each other; leave both out to see whatever is pending");
   }
-  if (!settings.database.empty() && !settings.since.empty()) {
+  if (!settings.database.empty() && !args.since.empty()) {
     return fail(context, kExitUsage,
                 "--since says what counts as applied where no database does; leave out --since or --database");
   }
@@ -162,8 +163,8 @@ int run_plan(const Context& context) {
   if (!migrations) return refuse(context, migrations.error());
   for (const std::string& why : unmatched(settings.stages, *migrations)) context.narrator.warn(why);
   std::vector<AppliedStep> applied;
-  if (!settings.since.empty()) {
-    auto on_revision = applied_on(settings, *migrations);
+  if (!args.since.empty()) {
+    auto on_revision = applied_on(settings, args, *migrations);
     if (!on_revision) return fail(context, kExitUsage, on_revision.error().message);
     applied = std::move(*on_revision);
   } else if (!settings.revert_to.empty()) {
@@ -177,7 +178,7 @@ int run_plan(const Context& context) {
     plan.error().message = in_words_of(format, plan.error().message);
     return refuse(context, plan.error());
   }
-  const std::string where = !settings.since.empty()       ? "what " + settings.since + " lacks"
+  const std::string where = !args.since.empty()           ? "what " + args.since + " lacks"
                             : !settings.revert_to.empty() ? "as if all were applied (no --database)"
                                                           : "as on an empty database (no --database)";
   return show_plan(context, where, *plan);

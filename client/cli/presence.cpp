@@ -109,27 +109,27 @@ int tell_gate(const Context& context, v1::SetGateRequest request) {
 
 }  // namespace
 
-int run_presence(const Context& context) {
+int run_command(const Context& context, const PresenceArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   v1::SetGateRequest request;
   if (s.subcommand == "confirm-gone") {
-    request.set_confirm_gone(s.who);
+    request.set_confirm_gone(args.who);
   } else if (s.subcommand == "forget") {
-    request.set_forget(s.who);
+    request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {
-    if (s.excuse_end == (s.excuse_for.count() > 0))
+    if (args.end == (args.exempt_for.count() > 0))
       return fail(context, kExitUsage, "say for how long, --for 24h, or --end to end the exemption now");
-    request.set_exempt(s.who);
-    request.mutable_exempt_for()->set_seconds(s.excuse_for.count() / 1'000);
-    request.mutable_exempt_for()->set_nanos(static_cast<std::int32_t>(s.excuse_for.count() % 1'000 * 1'000'000));
+    request.set_exempt(args.who);
+    request.mutable_exempt_for()->set_seconds(args.exempt_for.count() / 1'000);
+    request.mutable_exempt_for()->set_nanos(static_cast<std::int32_t>(args.exempt_for.count() % 1'000 * 1'000'000));
   } else if (s.subcommand == "gate") {
-    if (s.gate_mode.empty() != s.open_gate)
+    if (args.gate_mode.empty() != args.open_gate)
       return fail(context, kExitUsage, "say what the gate is to do: --mode enforce, warn or off; or --open, once");
-    request.set_open(s.open_gate);
-    if (s.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
-    if (s.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
-    if (s.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
+    request.set_open(args.open_gate);
+    if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
+    if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
+    if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
   } else {
     return list(context);
   }

@@ -1,4 +1,4 @@
-// settings.h - what the command line, the environment and syzygy.toml say, as plain values.
+// settings.h - the options that several commands share, as plain values. Those of one command are in arguments.h.
 //
 // For each setting: the flag wins over SYZYGY_<FLAG>, which wins over the key in syzygy.toml (`[command]` before top
 // level), which wins over the default. Nothing here is looked up twice, and nothing is guessed: a party is never a
@@ -47,116 +47,31 @@ struct Settings {
   Duration vote_for{std::chrono::hours{24 * 7}};
   Duration hold{0};
 
-  // vote
-  bool withdraw = false;
-
-  // wait
-  std::string steps_file;
-  std::string on_failure = "wait";  // or "fail"
-
-  // presence
-  std::string who;  // an instance, or a party
-  std::string gate_mode;
-  bool open_gate = false;
-
-  // sidecar
-  std::string instance_file;
-  std::string probe_file;
-  std::uint16_t probe_port = 0;
-  std::string process;
-  std::string pid_file;
-  Duration start_within{30'000};
-
-  // migrate
+  // The database.
   std::string database;
   std::vector<std::string> replicas;  // URLs
   std::string application = "default";
+  Duration lock_timeout{500};
+  Duration lock_patience{300'000};
+  Duration yield_after{0};
+
+  // The migrations, and which of them to plan.
   std::string dir;
   std::vector<std::string> left_out;  // `exclude` at the top of syzygy.toml: no migrations, for any command
   std::string format;
   std::vector<std::string> placeholders;  // NAME=VALUE, of Flyway
+  std::string dialect;                    // "postgresql", "sqlite"; empty: by the database's URL
   bool pre_deploy = false;
   bool post_deploy = false;
-  bool plan_only = false;
   std::string to;
   std::string revert_to;
   bool allow_out_of_order = false;
-  Duration lock_timeout{500};
-  Duration lock_patience{300'000};
-  Duration yield_after{0};
-  Duration apply_timeout{0};
-  std::string on_blocked = "wait";  // or "terminate"
-  bool break_glass = false;
-  bool attest_stopped = false;
-  bool ignore_gate = false;
   StageRules stages;
-
-  // lint, explain
-  std::vector<std::string> paths;  // a directory, or files of one
-  std::string since;
-  std::vector<std::string> include, exclude;
-  std::string baseline;
-  std::string write_baseline;
-  bool warnings_as_errors = false;
-  bool quality = false;
-  bool one_phase = false;
-  std::string dialect;  // "postgresql", "sqlite"; empty: by the database's URL
-  std::optional<int> server_version;
-  std::vector<std::string> lint_severity;                            // RULE=LEVEL
   std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
-  std::string rule;
 
-  // plan, check
-  std::string positional_directory;
-  std::string base;
-
-  // split
-  std::string file;
-  bool check = false;
-  bool diff = false;
-  bool organize = false;
-  bool bridge_renames = false;
-  bool allow_triggers = false;
-  bool drop_defaults = false;
-  std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
-  std::string unclear_stage;                   // "pre_deploy", "post_deploy"
-  std::string finish;                          // the directory of an interrupted split
-
-  // exec
-  std::string plan_hash;
-  bool again = false;
-  bool checked = false;
-  std::string on_applier_lost = "stop";  // or "retry"
-  std::string mode = "settings";         // or "reject", "require": what the target's guard of DDL must do
-  Duration child_lock_timeout{0};        // 0: the command's own
-  std::vector<std::string> child;
-
-  // operators
-  std::string round;
+  // For the audit log.
   std::string reason;
   std::string actor;
-  bool watch = false;
-  bool clear_pin = false;
-  std::string excuse_party;
-  Duration excuse_for{0};
-  bool excuse_end = false;
-  bool new_name = false;
-  std::string step;  // history accept, repair
-  std::string at;    // history adopt --at
-  std::string verdict;
-  std::uint64_t revision = 0;
-  bool attest_database_gone = false;
-  std::string incarnation;
-  std::string positional_target;
-
-  // audit
-  bool verify = false;
-  std::int64_t since_seconds = 0;  // since 1970
-
-  // guard
-  std::string guard_mode = "reject";  // or "require"
-  std::vector<std::string> allow_roles;
-  bool print_only = false;
 };
 
 // "30s", "500ms", "2h", "1h30m", "45" (seconds). nullopt: not one, or longer than 30 days.

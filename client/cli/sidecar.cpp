@@ -31,7 +31,7 @@ constexpr Duration kLook{500};              // between looks at the application'
 
 class Sidecar {
  public:
-  explicit Sidecar(const Context& context) : context_(context), s_(context.settings) {
+  Sidecar(const Context& context, const SidecarArgs& args) : context_(context), s_(context.settings), args_(args) {
     char host[256] = "";
     if (::gethostname(host, sizeof(host) - 1) == 0) host_ = host;
   }
@@ -44,8 +44,8 @@ class Sidecar {
       const BootTime now = BootClock::now();
       if (watches() && now >= look_at_) look(now);
       if (!instance_.empty() && now >= attend_at_) attend();
-      if (!ready_ && BootClock::now() - heard_at_ >= s_.start_within) {
-        let_start("no daemon answered for " + duration_text(s_.start_within) +
+      if (!ready_ && BootClock::now() - heard_at_ >= args_.start_within) {
+        let_start("no daemon answered for " + duration_text(args_.start_within) +
                   ": the application may start all the same, and is reported as soon as one answers");
       }
       rest();
@@ -55,23 +55,23 @@ class Sidecar {
   }
 
  private:
-  [[nodiscard]] bool watches() const { return !s_.process.empty() || !s_.pid_file.empty(); }
+  [[nodiscard]] bool watches() const { return !args_.process.empty() || !args_.pid_file.empty(); }
 
   int prepare() {
-    if (!s_.instance_file.empty()) {
-      earlier_ = read_instances(s_.instance_file);
-      if (const auto kept = write_instances(s_.instance_file, earlier_); !kept) return fail(context_, kept.error());
+    if (!args_.instance_file.empty()) {
+      earlier_ = read_instances(args_.instance_file);
+      if (const auto kept = write_instances(args_.instance_file, earlier_); !kept) return fail(context_, kept.error());
     }
-    if (!s_.probe_file.empty()) {
+    if (!args_.probe_file.empty()) {
       // One of an earlier start says nothing.
-      const auto folder = std::filesystem::path(s_.probe_file).parent_path();
+      const auto folder = std::filesystem::path(args_.probe_file).parent_path();
       if (::access(folder.empty() ? "." : folder.c_str(), W_OK) != 0 ||
-          (::unlink(s_.probe_file.c_str()) != 0 && errno != ENOENT)) {
-        return fail(context_, kExitUsage, "--probe-file " + legible(s_.probe_file) + " cannot be written");
+          (::unlink(args_.probe_file.c_str()) != 0 && errno != ENOENT)) {
+        return fail(context_, kExitUsage, "--probe-file " + legible(args_.probe_file) + " cannot be written");
       }
     }
-    if (s_.probe_port != 0) {
-      if (const auto taken = port_.take(s_.probe_port); !taken) return fail(context_, taken.error());
+    if (args_.probe_port != 0) {
+      if (const auto taken = port_.take(args_.probe_port); !taken) return fail(context_, taken.error());
     }
     return kExitOk;
   }
@@ -92,12 +92,12 @@ class Sidecar {
     BootTime until = plus(BootClock::now(), kAttendDefault);
     if (!instance_.empty()) until = std::min(until, attend_at_);
     if (watches()) until = std::min(until, look_at_);
-    if (!ready_) until = std::min(until, plus(heard_at_, s_.start_within));
+    if (!ready_) until = std::min(until, plus(heard_at_, args_.start_within));
     waker_.wait(until, context_.stop.signal() == 0 ? context_.stop.fd() : -1);
   }
 
   [[nodiscard]] bool look_now() const {
-    return s_.pid_file.empty() ? runs_by_name(s_.process) : runs_by_pid_file(s_.pid_file);
+    return args_.pid_file.empty() ? runs_by_name(args_.process) : runs_by_pid_file(args_.pid_file);
   }
 
   void look(BootTime now) {
@@ -118,10 +118,10 @@ class Sidecar {
   }
 
   void keep() {
-    if (s_.instance_file.empty()) return;
+    if (args_.instance_file.empty()) return;
     std::vector<std::string> all = earlier_;
     if (!instance_.empty()) all.insert(all.begin(), instance_);
-    if (const auto kept = write_instances(s_.instance_file, all); !kept) warn(kept.error().message);
+    if (const auto kept = write_instances(args_.instance_file, all); !kept) warn(kept.error().message);
   }
 
   // Nullptr: what this process was given does not do (a secret that is not there yet). It is read again.
@@ -151,7 +151,7 @@ class Sidecar {
     const bool stopping = context_.stop.signal() != 0;
     BootTime until = plus(BootClock::now(), kAttempt);
     if (!ready_)
-      until = std::min(until, std::max(plus(heard_at_, s_.start_within), plus(BootClock::now(), kAttemptMin)));
+      until = std::min(until, std::max(plus(heard_at_, args_.start_within), plus(BootClock::now(), kAttemptMin)));
     const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &context_.stop});
     const BootTime now = BootClock::now();
     if (!answer) {
@@ -191,11 +191,11 @@ class Sidecar {
   void let_start(const std::string& why) {
     if (std::exchange(ready_, true)) return;
     context_.narrator.say(why);
-    if (s_.probe_port != 0) port_.open();
-    if (s_.probe_file.empty()) return;
-    const int file = ::open(s_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    if (args_.probe_port != 0) port_.open();
+    if (args_.probe_file.empty()) return;
+    const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (file < 0) {
-      context_.narrator.warn("--probe-file " + legible(s_.probe_file) + " cannot be made: " + std::strerror(errno));
+      context_.narrator.warn("--probe-file " + legible(args_.probe_file) + " cannot be made: " + std::strerror(errno));
     } else {
       ::close(file);
     }
@@ -211,7 +211,7 @@ class Sidecar {
     } else {
       if (reported_) {
         context_.narrator.warn("the daemon could not be told that this instance has ended" +
-                               std::string(s_.instance_file.empty()
+                               std::string(args_.instance_file.empty()
                                                ? "; until somebody says so it may still run for it: syzygy presence"
                                                : "; the next one in this place tells it"));
       }
@@ -229,6 +229,7 @@ class Sidecar {
 
   const Context& context_;
   const Settings& s_;
+  const SidecarArgs& args_;
   std::string host_;
   std::shared_ptr<Client> client_;
   std::string instance_;              // that is reported now; empty: the application has ended
@@ -250,20 +251,20 @@ class Sidecar {
 
 }  // namespace
 
-int run_sidecar(const Context& context) {
+int run_command(const Context& context, const SidecarArgs& args) {
   const Settings& s = context.settings;
   for (const auto& [value, flag, example] :
        {std::tuple(s.target, "--target", "orders-prod"), std::tuple(s.party, "--party", "eu-west"),
         std::tuple(s.release, "--release", "v42")}) {
     if (const int code = require(context, value, flag, example)) return code;
   }
-  if (!s.process.empty() && !s.pid_file.empty())
+  if (!args.process.empty() && !args.pid_file.empty())
     return fail(context, kExitUsage, "--process and --pid-file exclude each other: both say which process it is");
   for (const auto& [what, name] : {std::pair("target", s.target), {"party", s.party}, {"release", s.release}}) {
     if (const auto good = check_name(what, name); !good) return fail(context, good.error());
   }
   if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return fail(context, endpoints.error());
-  return Sidecar(context).run();
+  return Sidecar(context, args).run();
 }
 
 }  // namespace syzygy::cli

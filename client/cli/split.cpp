@@ -29,16 +29,16 @@ namespace {
 
 namespace fs = std::filesystem;
 
-int finish(const Context& context) {
+int finish(const Context& context, const SplitArgs& args) {
   end_on_signal(false);
   std::error_code error;
-  if (!fs::is_directory(context.settings.finish, error)) {
+  if (!fs::is_directory(args.finish, error)) {
     return fail(context, kExitUsage,
-                context.settings.finish + " is no directory; name the migrations directory that the split was of");
+                args.finish + " is no directory; name the migrations directory that the split was of");
   }
-  const auto moved = finish_staged_write(context.settings.finish);
+  const auto moved = finish_staged_write(args.finish);
   if (!moved) return fail(context, kExitPlan, moved.error().message);
-  if (moved->empty()) context.narrator.say("no split was interrupted in " + context.settings.finish);
+  if (moved->empty()) context.narrator.say("no split was interrupted in " + args.finish);
   for (const std::string& name : *moved) context.narrator.say("moved " + name + " into place");
   return kExitOk;
 }
@@ -63,18 +63,18 @@ const Migration* migration_of(const std::vector<Migration>& migrations, const fs
   return found == migrations.end() ? nullptr : &*found;
 }
 
-Result<SplitOptions> options_of(const Settings& settings) {
+Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args) {
   SplitOptions options;
   options.dialect = dialect_of(settings);
-  options.organize = settings.organize;
-  options.bridge_renames = settings.bridge_renames;
-  options.allow_triggers = settings.allow_triggers;
-  options.drop_defaults = settings.drop_defaults;
+  options.organize = args.organize;
+  options.bridge_renames = args.bridge_renames;
+  options.allow_triggers = args.allow_triggers;
+  options.drop_defaults = args.drop_defaults;
   options.stages = settings.stages;
-  if (!settings.unclear_stage.empty()) {
-    options.unclear = settings.unclear_stage == "pre_deploy" ? Stage::kPreDeploy : Stage::kPostDeploy;
+  if (!args.unclear_stage.empty()) {
+    options.unclear = args.unclear_stage == "pre_deploy" ? Stage::kPreDeploy : Stage::kPostDeploy;
   }
-  for (const std::string& given : settings.bridging_defaults) {
+  for (const std::string& given : args.bridging_defaults) {
     // COLUMN=EXPRESSION, "A Column"=EXPRESSION; an = within an expression alone does not stand behind a name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
     const auto equals = quoted ? given.find("\"=") + 1 : given.find('=');
@@ -193,26 +193,26 @@ std::string stages_of(const SplitResult& split) {
 
 }  // namespace
 
-int run_split(const Context& context) {
+int run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
-  if (!settings.finish.empty()) return finish(context);
-  if (settings.file.empty()) {
+  if (!args.finish.empty()) return finish(context, args);
+  if (args.file.empty()) {
     return fail(context, kExitUsage, "the migration's file is missing: syzygy split migrations/0007_drop_email.sql");
   }
-  if (settings.check && settings.diff) {
+  if (args.check && args.diff) {
     return fail(context, kExitUsage, "--check and --diff exclude each other; give one of them");
   }
-  const fs::path file(settings.file);
+  const fs::path file(args.file);
   std::error_code error;
   if (!fs::is_regular_file(file, error)) {
     return fail(context, kExitUsage,
-                printable(settings.file, 4096) + (fs::is_directory(file, error)
-                                                      ? " is a directory; name the migration's file in it"
-                                                      : " is not there, or is no file; name a migration's file"));
+                printable(args.file, 4096) + (fs::is_directory(file, error)
+                                                  ? " is a directory; name the migration's file in it"
+                                                  : " is not there, or is no file; name a migration's file"));
   }
   const fs::path within = settings.dir.empty() ? fs::path("..") : file.lexically_proximate(settings.dir);
   if (within.empty() || *within.begin() == "..") settings.dir = directory_of(file).string();
-  auto options = options_of(settings);
+  auto options = options_of(settings, args);
   if (!options) return fail(context, kExitUsage, options.error().message);
 
   const SourceOptions source = source_options(settings);
@@ -225,7 +225,7 @@ int run_split(const Context& context) {
   const Migration* migration = migration_of(*migrations, file);
   if (migration == nullptr) {
     return fail(context, kExitPlan,
-                printable(settings.file, 4096) + " is no migration of the directory " + settings.dir +
+                printable(args.file, 4096) + " is no migration of the directory " + settings.dir +
                     " as it is read (format " + std::string((*format)->name) + "); give the right --dir or --format");
   }
   const auto schema = schema_before(context, *migrations, *migration, options->effects);
@@ -245,12 +245,12 @@ int run_split(const Context& context) {
     context.narrator.say(migration->up.path + ": nothing to split: it is as split would write it");
     return kExitOk;
   }
-  if (settings.check) {
+  if (args.check) {
     context.narrator.say(migration->up.path + ": to be split into " + stages_of(*split) +
-                         "; see it with syzygy split " + settings.file + " --diff");
+                         "; see it with syzygy split " + args.file + " --diff");
     return kExitFindings;
   }
-  if (settings.diff) {
+  if (args.diff) {
     const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // a file or a program gets every byte
     for (const LaidFile& laid : *files) {
       std::string text = unified_diff((listing->path / laid.name).string(), laid.was, laid.bytes, laid.replaces);

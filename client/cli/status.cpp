@@ -170,12 +170,11 @@ int watch_all(const Context& context, Client& client) {
 
 }  // namespace
 
-int run_status(const Context& context) {
+int run_command(const Context& context, const StatusArgs& args) {
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  if (context.settings.watch)
-    return context.settings.target.empty() ? watch_all(context, *client) : watch_one(context, *client);
+  if (args.watch) return context.settings.target.empty() ? watch_all(context, *client) : watch_one(context, *client);
   return context.settings.target.empty() ? all(context, *client) : one(context, *client);
 }
 

@@ -30,10 +30,10 @@ int send(const Context& context, v1::SetTargetRequest request) {
   return kExitOk;
 }
 
-int set(const Context& context) {
+int set(const Context& context, const TargetArgs& args) {
   const Settings& s = context.settings;
   const auto quorum = quorum_of(s);
-  if (s.clear_pin == quorum.has_value()) {
+  if (args.clear_pin == quorum.has_value()) {
     return fail(context, kExitUsage, "say what to pin, --quorum N or --expect a,b,c, or --clear to remove the pin");
   }
   v1::SetTargetRequest request;
@@ -42,20 +42,20 @@ int set(const Context& context) {
   return send(context, std::move(request));
 }
 
-int excuse(const Context& context) {
+int excuse(const Context& context, const TargetArgs& args) {
   const Settings& s = context.settings;
-  if (s.excuse_end == (s.excuse_for.count() > 0)) {
+  if (args.excuse_end == (args.excuse_for.count() > 0)) {
     return fail(context, kExitUsage, "say for how long, --for 2h, or --end to end the excuse now");
   }
-  if (!s.excuse_end) {
+  if (!args.excuse_end) {
     if (const int code = require(context, s.reason, "--reason", "region down")) return code;
   }
   v1::SetTargetRequest request;
-  request.mutable_excuse()->set_party(s.excuse_party);
-  request.set_new_name(s.new_name);
+  request.mutable_excuse()->set_party(args.excuse_party);
+  request.set_new_name(args.new_name);
   request.mutable_excuse()->set_reason(s.reason);
-  request.mutable_excuse_for()->set_seconds(s.excuse_for.count() / 1'000);
-  request.mutable_excuse_for()->set_nanos(static_cast<std::int32_t>(s.excuse_for.count() % 1'000 * 1'000'000));
+  request.mutable_excuse_for()->set_seconds(args.excuse_for.count() / 1'000);
+  request.mutable_excuse_for()->set_nanos(static_cast<std::int32_t>(args.excuse_for.count() % 1'000 * 1'000'000));
   return send(context, std::move(request));
 }
 
@@ -89,9 +89,9 @@ int rebind(const Context& context) {
 
 }  // namespace
 
-int run_target(const Context& context) {
+int run_command(const Context& context, const TargetArgs& args) {
   const std::string& what = context.settings.subcommand;
-  return what == "set" ? set(context) : what == "excuse" ? excuse(context) : rebind(context);
+  return what == "set" ? set(context, args) : what == "excuse" ? excuse(context, args) : rebind(context);
 }
 
 }  // namespace syzygy::cli

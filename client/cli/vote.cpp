@@ -43,11 +43,11 @@ std::string votes_text(const v1::Round& round) {
   return text + ", " + listed(missing) + (missing.size() == 1 ? " is" : " are") + " missing";
 }
 
-int run_vote(const Context& context) {
+int run_command(const Context& context, const VoteArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, s.party, "--party", "dba")) return code;
-  if (s.withdraw != s.plan_hash.empty()) {
+  if (args.withdraw != args.plan_hash.empty()) {
     return fail(
         context, kExitUsage,
         "say what to vote for, --plan-hash HASH as syzygy status names it, or --withdraw to take the vote back");
@@ -59,11 +59,11 @@ int run_vote(const Context& context) {
   *request.mutable_request() = fresh_request();
   request.set_target(s.target);
   request.set_party(s.party);
-  request.set_plan_hash(s.plan_hash);
-  if (!s.withdraw) request.mutable_vote_for()->set_seconds(s.vote_for.count() / 1'000);
+  request.set_plan_hash(args.plan_hash);
+  if (!args.withdraw) request.mutable_vote_for()->set_seconds(s.vote_for.count() / 1'000);
   request.set_reason(s.reason);
   request.set_host(actor_of(s));
-  request.set_withdraw(s.withdraw);
+  request.set_withdraw(args.withdraw);
   const auto answer = client->vote(request, Bound{BootClock::now() + s.connect_timeout, &context.stop});
   if (!answer) return fail(context, answer.error());
   if (s.output == "json") {
@@ -73,7 +73,7 @@ int run_vote(const Context& context) {
   const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
   if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.narrator.say(answer->notice());
-  fmt::print("{}{}\n", s.withdraw ? "the vote of " + legible(s.party) + " is withdrawn" : "voted",
+  fmt::print("{}{}\n", args.withdraw ? "the vote of " + legible(s.party) + " is withdrawn" : "voted",
              round == nullptr ? "" : ", " + votes_text(*round));
   return kExitOk;
 }

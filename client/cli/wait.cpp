@@ -89,8 +89,9 @@ class HistoryReader {
 
 class StepsWait {
  public:
-  StepsWait(const Context& context, Awaited& awaited, HistoryReader* reader)
+  StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited, HistoryReader* reader)
       : context_(context),
+        args_(args),
         awaited_(awaited),
         reader_(reader),
         until_(plus(BootClock::now(), context.settings.timeout)) {}
@@ -235,7 +236,7 @@ class StepsWait {
       return std::nullopt;
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
-    if (failed && context_.settings.on_failure == "fail") return fail(context_, kExitFailed, outcome_text(*round));
+    if (failed && args_.on_failure == "fail") return fail(context_, kExitFailed, outcome_text(*round));
     context_.narrator.now("waits for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
                           (failed ? "; waits for the next attempt" : ""));
     if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
@@ -296,6 +297,7 @@ class StepsWait {
   }
 
   const Context& context_;
+  const WaitArgs& args_;
   Awaited& awaited_;
   HistoryReader* const reader_;
   const BootTime until_;
@@ -335,7 +337,7 @@ Result<std::string> text_of(const std::string& file) {
 
 }  // namespace
 
-int run_wait(const Context& context) {
+int run_command(const Context& context, const WaitArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (s.pre_deploy && s.post_deploy) {
@@ -343,12 +345,12 @@ int run_wait(const Context& context) {
                 "--pre-deploy and --post-deploy exclude each other; leave both out to wait for all");
   }
   const PlanRequest request = plan_request(s);
-  if (!s.plan_hash.empty()) {
-    const auto awaited = awaited_of(TargetName{s.target}, request.stage, s.plan_hash);
-    return StepsWait(context, *awaited, nullptr).run();
+  if (!args.plan_hash.empty()) {
+    const auto awaited = awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
+    return StepsWait(context, args, *awaited, nullptr).run();
   }
-  if (!s.steps_file.empty()) {
-    const auto text = text_of(s.steps_file);
+  if (!args.steps_file.empty()) {
+    const auto text = text_of(args.steps_file);
     if (!text) return fail(context, text.error());
     auto steps = steps_in(*text);
     if (!steps) return fail(context, steps.error());
@@ -357,7 +359,7 @@ int run_wait(const Context& context) {
       return kExitOk;
     }
     const auto awaited = awaited_of(std::move(*steps));
-    return StepsWait(context, *awaited, nullptr).run();
+    return StepsWait(context, args, *awaited, nullptr).run();
   }
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
@@ -366,9 +368,9 @@ int run_wait(const Context& context) {
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
   for (const std::string& why : unmatched(s.stages, *directory)) context.narrator.warn(why);
   const auto awaited = awaited_of(*directory, request);
-  if (s.database.empty()) return StepsWait(context, *awaited, nullptr).run();
+  if (s.database.empty()) return StepsWait(context, args, *awaited, nullptr).run();
   HistoryReader reader(context, *directory, request);
-  return StepsWait(context, *awaited, &reader).run();
+  return StepsWait(context, args, *awaited, &reader).run();
 }
 
 }  // namespace syzygy::cli

@@ -28,7 +28,7 @@ class CommandLine : public testing::Test {
     std::filesystem::remove_all(directory_);
   }
 
-  std::variant<Settings, Ends> parse(std::vector<const char*> words) {
+  std::variant<Invocation, Ends> parse(std::vector<const char*> words) {
     words.insert(words.begin(), "syzygy");
     return parse_command_line(static_cast<int>(words.size()), words.data(),
                               [this](const std::string& name) -> const char* {
@@ -42,7 +42,11 @@ class CommandLine : public testing::Test {
       ADD_FAILURE() << ends->text;
       return {};
     }
-    return std::get<Settings>(parsed);
+    return std::get<Invocation>(parsed).settings;
+  }
+  template <class Args>
+  Args arguments(const std::vector<const char*>& words) {
+    return std::get<Args>(std::get<Invocation>(parse(words)).arguments);
   }
   std::string refusal(const std::vector<const char*>& words) {
     const auto parsed = parse(words);
@@ -87,7 +91,7 @@ TEST_F(CommandLine, TheFileIsNamedBeforeOrBehindTheCommand) {
   EXPECT_EQ(settings({"migrate", "--config", "other.toml"}).target, "from-other");
   EXPECT_EQ(settings({"history", "adopt", "--config", "other.toml"}).target, "from-other");
   EXPECT_EQ(settings({"explain", "--config", "other.toml"}).target, "");
-  EXPECT_EQ(settings({"exec", "tool", "--config", "other.toml"}).child,
+  EXPECT_EQ(arguments<ExecArgs>({"exec", "tool", "--config", "other.toml"}).child,
             (std::vector<std::string>{"tool", "--config", "other.toml"}));  // that is the tool's
 }
 
@@ -135,9 +139,26 @@ TEST_F(CommandLine, ANamedConfigurationFileMustExist) {
 }
 
 TEST_F(CommandLine, TheWrappedCommandKeepsItsOwnFlags) {
-  const Settings s = settings({"exec", "--target", "orders", "--", "tool", "--quorum", "x", "-v"});
-  EXPECT_EQ(s.child, (std::vector<std::string>{"tool", "--quorum", "x", "-v"}));
-  EXPECT_FALSE(s.quorum);
+  const std::vector words{"exec", "--target", "orders", "--", "tool", "--quorum", "x", "-v"};
+  EXPECT_EQ(arguments<ExecArgs>(words).child, (std::vector<std::string>{"tool", "--quorum", "x", "-v"}));
+  EXPECT_FALSE(settings(words).quorum);
+}
+
+TEST_F(CommandLine, TheLockTimeoutOfMigrateDoesNotReachAWrappedCommand) {
+  file("lock_timeout = \"2s\"\n");
+  environment_["SYZYGY_LOCK_TIMEOUT"] = "3s";
+  EXPECT_EQ(arguments<ExecArgs>({"exec", "tool"}).lock_timeout, Duration{0});
+  EXPECT_EQ(arguments<ExecArgs>({"exec", "--lock-timeout", "1s", "tool"}).lock_timeout, Duration{1'000});
+}
+
+TEST_F(CommandLine, ReplicasAreRepeatableAndMayContainCommas) {
+  using Urls = std::vector<std::string>;
+  EXPECT_EQ(settings({"migrate", "--replica", "postgresql://a,b/x", "--replica", "postgresql://c/x"}).replicas,
+            (Urls{"postgresql://a,b/x", "postgresql://c/x"}));
+  file("replica = [\"postgresql://a/x\", \"postgresql://b/x\"]\n");
+  EXPECT_EQ(settings({"doctor"}).replicas, (Urls{"postgresql://a/x", "postgresql://b/x"}));
+  environment_["SYZYGY_REPLICA"] = "postgresql://c/x";
+  EXPECT_EQ(settings({"migrate"}).replicas, Urls{"postgresql://c/x"});
 }
 
 TEST_F(CommandLine, StagesComeFromTheFile) {

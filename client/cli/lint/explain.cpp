@@ -8,8 +8,8 @@
 
 namespace syzygy::cli {
 
-int run_explain(const Context& context) {
-  const std::string& wanted = context.settings.rule;
+int run_command(const Context& context, const ExplainArgs& args) {
+  const std::string& wanted = args.rule;
   if (wanted.empty()) {
     std::fputs(list_of_rules().c_str(), stdout);
     return kExitOk;

@@ -46,7 +46,7 @@ struct Scope {
   std::set<std::string> files;
 };
 
-Result<Scope> scope_of(const Settings& settings) {
+Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
   const auto refuse = [](std::string why) {
     return failure(ErrorCode::kInvalidArgument, "LINT_PATHS", std::move(why));
   };
@@ -56,12 +56,12 @@ Result<Scope> scope_of(const Settings& settings) {
     return fs::status(path, failed).type();
   };
   Scope scope;
-  if (settings.paths.size() == 1 && (kind_of(settings.paths.front()) == fs::file_type::directory ||
-                                     kind_of(settings.paths.front()) == fs::file_type::none)) {
-    scope.directory = settings.paths.front();
+  if (args.paths.size() == 1 &&
+      (kind_of(args.paths.front()) == fs::file_type::directory || kind_of(args.paths.front()) == fs::file_type::none)) {
+    scope.directory = args.paths.front();
     return scope;
   }
-  for (const std::string& path : settings.paths) {
+  for (const std::string& path : args.paths) {
     if (kind_of(path) == fs::file_type::directory)
       return refuse(path + " is a directory; give one directory, or files of one");
     if (kind_of(path) == fs::file_type::not_found || kind_of(path) == fs::file_type::none)
@@ -77,7 +77,7 @@ Result<Scope> scope_of(const Settings& settings) {
     return std::ranges::all_of(scope.files, [&](const auto& file) { return below(scope.directory, file); });
   };
   if (!scope.files.empty() && (scope.directory.empty() || !all_below())) {
-    scope.directory = fs::path(settings.paths.front()).parent_path().string();
+    scope.directory = fs::path(args.paths.front()).parent_path().string();
     if (scope.directory.empty()) scope.directory = ".";
     if (!all_below())
       return refuse("the files are of several directories; lint each by itself, or name theirs by --dir");
@@ -90,7 +90,7 @@ Result<Scope> scope_of(const Settings& settings) {
 }
 
 // The severities of syzygy.toml and of --severity RULE=LEVEL, which wins.
-Result<std::map<std::string, Severity>> severities(const Settings& settings) {
+Result<std::map<std::string, Severity>> severities(const Settings& settings, const LintArgs& args) {
   std::map<std::string, Severity> chosen;
   const auto set = [&](const std::string& name, const std::string& level) -> Result<void> {
     const Rule* rule = find_rule(name);
@@ -110,7 +110,7 @@ Result<std::map<std::string, Severity>> severities(const Settings& settings) {
   for (const auto& [name, level] : settings.lint_severities) {
     if (auto done = set(name, level); !done) return std::unexpected(done.error());
   }
-  for (const std::string& given : settings.lint_severity) {
+  for (const std::string& given : args.severity) {
     const auto equals = given.find('=');
     const std::string level = equals == std::string::npos ? "" : given.substr(equals + 1);
     if (auto done = set(given.substr(0, equals), level); !done) return std::unexpected(done.error());
@@ -141,7 +141,7 @@ Result<std::set<std::string>> applied_in(const Context& context) {
 
 }  // namespace
 
-int run_lint(const Context& context) {
+int run_command(const Context& context, const LintArgs& args) {
 #ifdef __GLIBC__
   // The parser takes and gives back its memory in blocks for every statement: not to the system each time.
   ::mallopt(M_TRIM_THRESHOLD, 256 << 20);
@@ -150,7 +150,7 @@ int run_lint(const Context& context) {
   ::mallopt(M_MXFAST, 0);
 #endif
   const Settings& settings = context.settings;
-  const auto scope = scope_of(settings);
+  const auto scope = scope_of(settings, args);
   if (!scope) return refuse(context, scope.error().message);
   const std::string& directory = scope->directory;
   LintOptions options;
@@ -158,14 +158,14 @@ int run_lint(const Context& context) {
                     : settings.dialect == "postgresql" ? Dialect::kPostgres
                                                        : dialect_of(settings.database);
   options.stages = settings.stages;
-  options.one_phase = settings.one_phase;
-  options.quality = settings.quality;
-  options.fingerprints = settings.output != "text" || !settings.baseline.empty() || !settings.write_baseline.empty();
-  if (settings.server_version) {
-    options.server = *settings.server_version;
+  options.one_phase = args.one_phase;
+  options.quality = args.quality;
+  options.fingerprints = settings.output != "text" || !args.baseline.empty() || !args.write_baseline.empty();
+  if (args.server_version) {
+    options.server = *args.server_version;
     options.server_known = true;
   }
-  auto chosen = severities(settings);
+  auto chosen = severities(settings, args);
   if (!chosen) return refuse(context, chosen.error().message);
   options.severities = std::move(*chosen);
 
@@ -183,13 +183,13 @@ int run_lint(const Context& context) {
   if (!scope->files.empty()) {
     keep([&](const Migration& migration) { return scope->files.contains(canonical(migration.up.path)); });
   }
-  if (!settings.include.empty()) {
-    keep([&](const Migration& migration) { return matches(settings.include, migration.up.path); });
+  if (!args.include.empty()) {
+    keep([&](const Migration& migration) { return matches(args.include, migration.up.path); });
   }
-  keep([&](const Migration& migration) { return !matches(settings.exclude, migration.up.path); });
+  keep([&](const Migration& migration) { return !matches(args.exclude, migration.up.path); });
   std::optional<std::set<std::string>> changed;
-  if (!settings.since.empty()) {
-    auto since = changed_since(directory, settings.since);
+  if (!args.since.empty()) {
+    auto since = changed_since(directory, args.since);
     if (!since) return refuse(context, since.error().message);
     changed = std::move(*since);
     keep([&](const Migration& migration) {
@@ -221,8 +221,8 @@ int run_lint(const Context& context) {
   LintReport& report = *reported;
   for (const Error& error : listing->refused) {
     auto finding = refused_file(error, options);
-    if (!finding || matches(settings.exclude, finding->file)) continue;
-    if (!settings.include.empty() && !matches(settings.include, finding->file)) continue;
+    if (!finding || matches(args.exclude, finding->file)) continue;
+    if (!args.include.empty() && !matches(args.include, finding->file)) continue;
     if (!scope->files.empty() && !scope->files.contains(canonical(finding->file))) continue;
     if (changed && !changed->contains(fs::path(finding->file).lexically_relative(directory).string())) continue;
     report.findings.push_back(std::move(*finding));
@@ -236,8 +236,8 @@ int run_lint(const Context& context) {
     }
   }
   Fingerprints known;
-  if (!settings.baseline.empty()) {
-    auto read = read_baseline(settings.baseline);
+  if (!args.baseline.empty()) {
+    auto read = read_baseline(args.baseline);
     if (!read) return refuse(context, read.error().message);
     known = std::move(*read);
   }
@@ -251,14 +251,14 @@ int run_lint(const Context& context) {
                                                            : view.counts.notes;
     ++count;
   }
-  if (!settings.write_baseline.empty()) {
+  if (!args.write_baseline.empty()) {
     end_on_signal(false);
-    std::ofstream file(settings.write_baseline, std::ios::trunc);
+    std::ofstream file(args.write_baseline, std::ios::trunc);
     if (!(file << baseline_of(report)).flush()) {
-      return refuse(context, "the baseline " + settings.write_baseline + " cannot be written");
+      return refuse(context, "the baseline " + args.write_baseline + " cannot be written");
     }
     context.narrator.say("wrote " + std::to_string(view.counts.errors + view.counts.warnings + view.counts.known) +
-                         " findings to " + settings.write_baseline + "; pass --baseline " + settings.write_baseline +
+                         " findings to " + args.write_baseline + "; pass --baseline " + args.write_baseline +
                          " from now on");
     return kExitOk;
   }
@@ -274,7 +274,7 @@ int run_lint(const Context& context) {
   if (!written || std::fflush(stdout) != 0) {
     return refuse(context, "the findings cannot be written to standard output");
   }
-  const bool bad = view.counts.errors > 0 || (settings.warnings_as_errors && view.counts.warnings > 0);
+  const bool bad = view.counts.errors > 0 || (args.warnings_as_errors && view.counts.warnings > 0);
   return bad ? kExitFindings : kExitOk;
 }
 

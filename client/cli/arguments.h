@@ -1,0 +1,157 @@
+// arguments.h - the options that belong to one command, as plain values. Those that several commands share are in
+// settings.h, which also says where a value comes from.
+//
+// A command with subcommands has one struct for all of them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/time.h"
+
+namespace syzygy::cli {
+
+struct MigrateArgs {
+  bool plan_only = false;
+  Duration apply_timeout{0};
+  std::string on_blocked = "wait";  // or "terminate"
+  bool break_glass = false;
+  bool attest_stopped = false;
+  bool ignore_gate = false;
+};
+
+struct ExecArgs {
+  std::string plan_hash;
+  bool again = false;
+  bool checked = false;
+  std::string on_applier_lost = "stop";  // or "retry"
+  std::string mode = "settings";         // or "reject", "require": what the target's DDL guard must do
+  Duration apply_timeout{0};
+  Duration lock_timeout{0};  // 0: the command's own
+  std::vector<std::string> child;
+};
+
+struct WaitArgs {
+  std::string plan_hash;
+  std::string steps_file;
+  std::string on_failure = "wait";  // or "fail"
+};
+
+struct VoteArgs {
+  std::string plan_hash;
+  bool withdraw = false;
+};
+
+struct PresenceArgs {
+  std::string who;  // an instance, or a party
+  Duration exempt_for{0};
+  bool end = false;
+  std::string gate_mode;
+  bool open_gate = false;
+};
+
+struct SidecarArgs {
+  std::string instance_file;
+  std::string probe_file;
+  std::uint16_t probe_port = 0;
+  std::string process;
+  std::string pid_file;
+  Duration start_within{30'000};
+};
+
+struct StatusArgs {
+  bool watch = false;
+};
+
+struct TargetArgs {
+  bool clear_pin = false;
+  std::string excuse_party;
+  Duration excuse_for{0};
+  bool excuse_end = false;
+  bool new_name = false;
+};
+
+struct HistoryArgs {
+  std::string step;  // of accept and repair
+  std::string at;    // of adopt
+};
+
+struct GuardArgs {
+  std::string mode = "reject";  // or "require"
+  std::vector<std::string> allow_roles;
+  bool print_only = false;
+};
+
+struct SeverArgs {
+  std::string round;
+};
+
+struct LeaveArgs {
+  std::string incarnation;
+};
+
+struct ResolveArgs {
+  std::string round;
+  std::string verdict;  // "succeeded", "failed" or empty
+  std::uint64_t revision = 0;
+  bool attest_stopped = false;
+  bool attest_database_gone = false;
+};
+
+struct DoctorArgs {};
+
+struct AuditArgs {
+  bool verify = false;
+  std::int64_t since_seconds = 0;  // since 1970
+};
+
+struct LintArgs {
+  std::vector<std::string> paths;  // a directory, or files of one
+  std::string since;
+  std::vector<std::string> include;
+  std::vector<std::string> exclude;
+  std::string baseline;
+  std::string write_baseline;
+  bool warnings_as_errors = false;
+  bool quality = false;
+  bool one_phase = false;
+  std::optional<int> server_version;
+  std::vector<std::string> severity;  // RULE=LEVEL
+};
+
+struct ExplainArgs {
+  std::string rule;
+};
+
+struct PlanArgs {
+  std::string directory;  // takes precedence over --dir
+  std::string since;
+};
+
+struct SplitArgs {
+  std::string file;
+  bool check = false;
+  bool diff = false;
+  bool organize = false;
+  bool bridge_renames = false;
+  bool allow_triggers = false;
+  bool drop_defaults = false;
+  std::vector<std::string> bridging_defaults;  // [TABLE.]COLUMN=EXPRESSION, or EXPRESSION for all
+  std::string unclear_stage;                   // "pre_deploy", "post_deploy"
+  std::string finish;                          // the directory of an interrupted split
+};
+
+struct CheckArgs {
+  std::string directory;  // takes precedence over --dir
+  std::string base;
+};
+
+// The alternative identifies the command.
+using Arguments = std::variant<MigrateArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs, SidecarArgs, StatusArgs,
+                               TargetArgs, HistoryArgs, GuardArgs, SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs,
+                               AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs>;
+
+}  // namespace syzygy::cli
