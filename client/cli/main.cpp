@@ -11,11 +11,11 @@
 #include <string>
 
 #include "base/standard_streams.h"
-#include "client/cli/command_line.h"
-#include "client/cli/commands.h"
-#include "client/cli/ending.h"
-#include "client/cli/exit_codes.h"
-#include "client/cli/signal_token.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/config/command_line.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/ending.h"
+#include "client/cli/run/signal_token.h"
 
 namespace {
 

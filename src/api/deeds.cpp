@@ -8,7 +8,7 @@
 namespace syzygy::api {
 namespace {
 
-// What an operator does in the name of a process is numbered from here on (client/cli/driver.h).
+// What an operator does in the name of a process is numbered from here on (client/cli/run/driver.h).
 constexpr std::uint64_t kOfAnOperator = std::uint64_t{1} << 40;
 
 template <class C>

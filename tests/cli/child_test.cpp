@@ -1,4 +1,4 @@
-#include "client/cli/child.h"
+#include "client/cli/run/child.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "client/cli/exit_codes.h"
+#include "client/cli/output/exit_codes.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What a waiting client writes where no terminal is.
-#include "client/cli/narrator.h"
+#include "client/cli/output/narrator.h"
 
 #include <gtest/gtest.h>
 

@@ -11,9 +11,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "client/cli/awaited.h"
-#include "client/cli/sidecar.h"
-#include "client/cli/vote.h"
+#include "client/cli/commands/awaited.h"
+#include "client/cli/commands/sidecar.h"
+#include "client/cli/commands/vote.h"
 
 namespace syzygy::cli {
 namespace {

@@ -1,9 +1,9 @@
-#include "client/cli/words.h"
+#include "client/cli/output/words.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/retyped.h"
+#include "client/cli/output/retyped.h"
 
 namespace syzygy::cli {
 namespace {

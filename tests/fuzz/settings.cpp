@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/name.h"
-#include "client/cli/command_line.h"
+#include "client/cli/config/command_line.h"
 #include "client/cli/lint/baseline.h"
 #include "client/cpp/credentials.h"
 #include "client/cpp/endpoints.h"

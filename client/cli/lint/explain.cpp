@@ -2,8 +2,8 @@
 #include <cstdio>
 
 #include "base/name.h"
-#include "client/cli/commands.h"
-#include "client/cli/exit_codes.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
 #include "migration/rules/page.h"
 
 namespace syzygy::cli {

@@ -1,0 +1,239 @@
+#include "client/cli/commands/awaited.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/shown.h"
+
+namespace syzygy::cli {
+namespace {
+
+struct InOrder {
+  bool operator()(const std::string& a, const std::string& b) const { return compare_ids(a, b) < 0; }
+};
+
+bool has_no_number(const std::string& id) { return id.starts_with("R__") && id.find('@') != std::string::npos; }
+
+class AwaitedDirectory final : public Awaited {
+ public:
+  AwaitedDirectory(std::vector<Migration> directory, PlanRequest request)
+      : directory_(std::move(directory)), request_(std::move(request)) {
+    request_.allow_out_of_order = true;  // whether they may be applied is for `migrate` to say
+  }
+
+  Result<Lack> lacks(const v1::Target& target) override {
+    const std::vector<std::string> standing(target.standing().begin(), target.standing().end());
+    if (standing.empty() && !target.standing_all()) return Lack{{}, {}, true};
+    if (known_ && standing == standing_ && target.standing_all() == all_) return *known_;
+    const std::set<std::string, InOrder> ids(standing.begin(), standing.end());
+    const auto oldest = std::ranges::find_if_not(ids, has_no_number);
+    std::vector<AppliedStep> applied;
+    for (const std::string& id : standing) applied.push_back({StepId{id}, "", std::nullopt});
+    for (const Migration& migration : directory_) {
+      const std::string& id = migration.id.value;
+      // The daemon keeps the newest only: what is older than all of them was applied before.
+      if (!target.standing_all() && !ids.contains(id) && oldest != ids.end() && compare_ids(id, *oldest) < 0)
+        applied.push_back({migration.id, "", std::nullopt});
+    }
+    auto lack = plan(applied);
+    if (!lack) return lack;
+    standing_ = standing;
+    all_ = target.standing_all();
+    known_ = *lack;
+    return lack;
+  }
+
+ private:
+  Result<Lack> plan(const std::vector<AppliedStep>& applied) {
+    auto made = make_plan(directory_, applied, request_);
+    if (made) return lack_of(*made);
+    const std::string& reason = made.error().reason;
+    if (request_.stage == PlanStage::kAll || (reason != "STAGE_AMBIGUOUS" && reason != "PLAN_AMBIGUOUS"))
+      return std::unexpected(made.error());
+    // Nobody asks for stages in a first deployment: everything is applied then, also what is unclear here.
+    PlanRequest everything = request_;
+    everything.stage = PlanStage::kAll;
+    made = make_plan(directory_, applied, everything);
+    if (!made) return std::unexpected(made.error());
+    Lack lack = lack_of(*made);
+    const Stage other = request_.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
+    lack.steps.clear();
+    for (const PlannedStep& step : made->steps) {
+      if (step.step.stage != other) lack.steps.push_back(step.step.id.value);
+    }
+    return lack;
+  }
+
+  const std::vector<Migration> directory_;
+  PlanRequest request_;
+  std::vector<std::string> standing_;
+  bool all_ = false;
+  std::optional<Lack> known_;
+};
+
+class AwaitedSteps final : public Awaited {
+ public:
+  explicit AwaitedSteps(std::vector<std::string> steps) : steps_(std::move(steps)) {}
+
+  Result<Lack> lacks(const v1::Target& target) override {
+    Lack lack;
+    const std::set<std::string, InOrder> ids(target.standing().begin(), target.standing().end());
+    auto from = steps_.begin();
+    // More of them than the daemon keeps were applied at once: those before the first that it has went before it.
+    if (!target.standing_all()) {
+      from = std::ranges::find_if(steps_, [&](const std::string& id) { return ids.contains(id); });
+      if (from == steps_.end()) from = steps_.begin();
+    }
+    std::copy_if(from, steps_.end(), std::back_inserter(lack.steps),
+                 [&](const std::string& id) { return !ids.contains(id); });
+    return lack;
+  }
+
+ private:
+  const std::vector<std::string> steps_;
+};
+
+class AwaitedRun final : public Awaited {
+ public:
+  AwaitedRun(const TargetName& target, PlanStage stage, const std::string& given)
+      : stage_(stage == PlanStage::kPreDeploy    ? v1::STAGE_PRE_DEPLOY
+               : stage == PlanStage::kPostDeploy ? v1::STAGE_POST_DEPLOY
+                                                 : v1::STAGE_ALL),
+        given_(given) {
+    for (const OnApplierLost lost : {OnApplierLost::kStop, OnApplierLost::kRetry})
+      hashes_.insert(plan_hash(opaque_plan(target, stage, given, lost)).value);
+  }
+
+  Result<Lack> lacks(const v1::Target& target) override {
+    const bool is_last = std::ranges::any_of(target.opaque_applied(), [&](const v1::OpaqueApplied& last) {
+      return last.stage() == stage_ && hashes_.contains(last.plan_hash());
+    });
+    if (is_last) return Lack{};
+    const bool stands = stood_ || std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
+                          return round.state() == v1::ROUND_STATE_SUCCEEDED && hashes_.contains(round.plan_hash());
+                        });
+    return stands ? Lack{{}, newest(target), false} : Lack{{given_}, {}, false};
+  }
+
+  [[nodiscard]] bool learns() const override { return true; }
+  void learn(const v1::Event& event) override {
+    switch (event.kind()) {
+      case v1::EVENT_KIND_ROUND_OPENED:
+        if (hashes_.contains(event.plan_hash())) rounds_.insert(event.round_id());
+        break;
+      case v1::EVENT_KIND_ROUND_MOVED:
+        if (event.state_to() == v1::ROUND_STATE_SUCCEEDED && rounds_.contains(event.round_id())) stood_ = true;
+        break;
+      case v1::EVENT_KIND_BOUND:  // perhaps to another database
+        stood_ = false;
+        break;
+      default:
+        break;
+    }
+  }
+
+ private:
+  // The run that came last, by the name that its caller gave it; empty: not known any more.
+  std::string newest(const v1::Target& target) const {
+    const auto name = [&](const v1::Round& round) {
+      const bool another = round.state() == v1::ROUND_STATE_SUCCEEDED && round.plan().opaque() &&
+                           round.plan().stage() == stage_ && round.plan().steps_size() == 1;
+      return another && round.plan().steps(0).id() != given_ ? round.plan().steps(0).id() : "";
+    };
+    for (const v1::Round& round : target.rounds()) {
+      if (std::string found = name(round); !found.empty()) return found;
+    }
+    return name(target.last_round());
+  }
+
+  const v1::Stage stage_;
+  const std::string given_;
+  std::set<std::string> hashes_;
+  std::set<std::string> rounds_;  // that gathered for it
+  bool stood_ = false;
+};
+
+std::string_view trimmed(std::string_view text) {
+  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
+  while (!text.empty() && (text.back() == ' ' || text.back() == '\t' || text.back() == '\r')) text.remove_suffix(1);
+  return text;
+}
+
+}  // namespace
+
+std::unique_ptr<Awaited> awaited_of(std::vector<Migration> directory, PlanRequest request) {
+  return std::make_unique<AwaitedDirectory>(std::move(directory), std::move(request));
+}
+std::unique_ptr<Awaited> awaited_of(std::vector<std::string> steps) {
+  return std::make_unique<AwaitedSteps>(std::move(steps));
+}
+std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, const std::string& given) {
+  return std::make_unique<AwaitedRun>(target, stage, given);
+}
+
+Lack lack_of(const MigrationPlan& plan) {
+  Lack lack;
+  for (const PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
+  for (const StepId& id : plan.not_in_directory) {
+    if (has_no_number(id.value) || (plan.last_known && compare_ids(id.value, plan.last_known->value) < 0)) continue;
+    if (lack.newer.empty() || compare_ids(id.value, lack.newer) > 0) lack.newer = id.value;
+  }
+  return lack;
+}
+
+const v1::Round* bringing(const v1::Target& target, const Lack& lack) {
+  const v1::Round* failed = nullptr;
+  for (const v1::Round& round : target.rounds()) {
+    const bool brings = std::ranges::any_of(round.plan().steps(), [&](const v1::Step& step) {
+      return step.direction() != v1::DIRECTION_DOWN &&
+             std::ranges::any_of(lack.steps, [&](const std::string& id) { return compare_ids(id, step.id()) == 0; });
+    });
+    if (!brings) continue;
+    switch (round.state()) {
+      case v1::ROUND_STATE_GATHERING:
+      case v1::ROUND_STATE_ELECTED:
+      case v1::ROUND_STATE_APPLYING:
+      case v1::ROUND_STATE_RECOVERING:
+      case v1::ROUND_STATE_INDETERMINATE:
+        return &round;
+      case v1::ROUND_STATE_FAILED:
+        if (failed == nullptr) failed = &round;  // the newest stands first
+        break;
+      default:
+        break;
+    }
+  }
+  return failed;
+}
+
+Result<std::vector<std::string>> steps_in(std::string_view text) {
+  std::vector<std::string> steps;
+  std::size_t number = 0;
+  while (!text.empty()) {
+    const std::size_t end = text.find('\n');
+    const std::string_view line = text.substr(0, end);
+    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
+    ++number;
+    std::string_view word = trimmed(line);
+    const bool indented = !line.empty() && (line.front() == ' ' || line.front() == '\t');
+    // What a migration does stands indented below it; "[X]" is applied.
+    if (word.empty() || word.front() == '#' || indented || word == "Planned operations:" || word.starts_with("[X]") ||
+        word.starts_with("[-]"))
+      continue;
+    if (word.starts_with("[ ]")) word = trimmed(word.substr(3));
+    if (const std::size_t behind = word.find(" ... ("); behind != std::string_view::npos)
+      word = trimmed(word.substr(0, behind));  // --verbosity 2: what it depends on
+    if (word.empty() || word.find_first_of(" \t") != std::string_view::npos) {
+      return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
+                     "line " + std::to_string(number) + " of the steps names no migration: \"" +
+                         shown(word.substr(0, 80)) +
+                         "\"; write one a line, or what manage.py migrate --plan or showmigrations --plan prints");
+    }
+    steps.emplace_back(word);
+  }
+  return steps;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,146 @@
+// syzygy migrate --break-glass: the daemon and its store are down, and the deployment cannot wait. The fence still
+// excludes.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "applier/compare.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/commands/plan.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/run/driver.h"
+#include "client/cli/run/migrations.h"
+#include "migration/plan/stage_order.h"
+
+namespace syzygy::cli {
+namespace {
+
+int left(const Context& context) {
+  return fail(context, kExitSignalBase + context.stop.signal(),
+              "stopped on a signal; the step that was running is rolled back");
+}
+
+// Prints how a run has ended, unless it succeeded, and gives the exit code.
+struct ExitCodeOf {
+  const Context& context;
+  const Migrations& migrations;
+  std::string step;  // at which it ended
+
+  int operator()(const migration::Completed&) const { return kExitOk; }
+  int operator()(const migration::Changed& changed) const { return fail(context, kExitFailed, changed.detail); }
+  int operator()(const migration::FencedOut&) const {
+    return fail(context, kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
+  }
+  int operator()(const migration::StepFailed& failed) const {
+    return fail(context, kExitFailed, migrations.in_its_words(failed.message));
+  }
+  int operator()(const migration::Cancelled&) const { return left(context); }
+  int operator()(const migration::NotPending&) const {
+    return fail(context, kExitFailed, "step " + step + " is no longer pending; rerun this command");
+  }
+  int operator()(const migration::ConnectionUnstable& unstable) const {
+    return fail(context, kExitFailed, unstable_text(step, unstable));
+  }
+  int operator()(const migration::PartlyApplied&) const {
+    return fail(context, kExitIndeterminate,
+                partly_applied_text(step) +
+                    ". Inspect the database. If the step is complete, run syzygy history adopt " + "--at " + step +
+                    "; if it can run again, run syzygy history repair " + step);
+  }
+  int operator()(const migration::Unsettled& unsettled) const {
+    return fail(context, kExitIndeterminate,
+                unsettled_text(step, unsettled.why ? unsettled.why->message : "stopped on a signal"));
+  }
+};
+
+int apply_all(const Context& context, Migrations& migrations, const MigrationPlan& plan, migration::RunInfo run) {
+  migration::RunRequest request;
+  request.run = std::move(run);
+  request.plan = plan.plan.steps;
+  request.pending = plan.steps;
+  request.settle_max = database_wait_limit(context.settings);
+  const migration::RunSummary summary = migration::apply_steps(
+      migrations.target(), request, narrating_observer(context.narrator, plan.plan), context.quit);
+  const std::string step = summary.index < plan.steps.size() ? plan.steps[summary.index].step.id.value : "";
+  return std::visit(ExitCodeOf{context, migrations, step}, summary.ending);
+}
+
+}  // namespace
+
+int run_break_glass(const Context& context, const MigrateArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.reason, "--reason", "the daemon's host is down, INC-1234")) return code;
+  auto opened = Migrations::open(context, Reach::kPatiently);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
+  Migrations& migrations = *opened;
+  if (auto prepared = migrations.target().prepare(); !prepared)
+    return fail(context, kExitDatabase, prepared.error().message);
+  // Looked at and let go: what is applied is planned anew, and both may be large.
+  if (const auto looked = migrations.look_before_applying(); !looked) {
+    return fail(context, plan_exit_code(looked.error()), looked.error().message);
+  } else if (looked->plan.steps.empty()) {
+    const std::string other_stage = other_stage_pending(looked->plan);
+    context.narrator.say(other_stage.empty() ? "nothing to do: no migration is pending" : other_stage);
+    return kExitOk;
+  }
+
+  migration::BreakGlass request;
+  request.incarnation = random_incarnation();
+  request.round = RoundId{"break-glass-" + request.incarnation.value};
+  request.who = (s.party.empty() ? "" : s.party + " ") + actor_of(s);
+  request.reason = s.reason;
+  request.attest_stopped = args.attest_stopped;
+  request.policy =
+      args.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+  request.wait_max = database_wait_limit(s);
+  const auto say = [&](const migration::Progress& progress) { narrate(context.narrator, "", progress); };
+  context.narrator.warn(
+      "breaking the glass: this process applies alone, without the daemon; every other run of the target waits");
+  auto begun = migrations.target().break_glass_begin(request, say, context.quit);
+  if (const Error* error = std::get_if<Error>(&begun)) return fail(context, kExitDatabase, error->message);
+  if (std::holds_alternative<migration::ClaimCancelled>(begun)) return left(context);
+  if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&begun)) {
+    return fail(context, kExitElsewhere, "blocked by " + blocked->blocker.session);
+  }
+  const auto& started = std::get<migration::BreakGlassStarted>(begun);
+  const auto give_up = [&](int code, const std::string& why) {
+    static_cast<void>(migrations.target().break_glass_end());
+    return fail(context, code, why);
+  };
+  auto plan = migrations.plan(started.snapshot);
+  if (!plan) return give_up(kExitPlan, plan.error().message);
+  if (auto ordered = check_stage_order(*plan); !ordered) return give_up(kExitPlan, ordered.error().message);
+  for (const PlannedStep& step : plan->steps) {
+    if (const auto* mark = migration::unfinished(started.snapshot, step.step.id)) {
+      return give_up(kExitIndeterminate, migration::left_unfinished(*mark) + ". Nothing was applied.");
+    }
+    const bool no_old_code = !plan->beginning.empty();  // a first deployment
+    if (step.step.stage != Stage::kPreDeploy && !args.ignore_gate && !no_old_code) {
+      const bool known = step.step.stage == Stage::kPostDeploy;
+      return give_up(kExitGate, "step " + step.step.id.value +
+                                    (known ? " is post-deploy" : " may be one that old code does not survive") +
+                                    ", and nobody checks without the daemon that old code is gone; pass " +
+                                    (known ? "--pre-deploy to leave it out, or " : "") +
+                                    "--ignore-gate if you made sure");
+    }
+  }
+  migration::RunInfo run;
+  run.round = request.round;
+  run.token = started.token;
+  run.incarnation = request.incarnation;
+  run.who = "break-glass: " + request.who;
+  run.first_deployment = !plan->beginning.empty() && plan->plan.stage == PlanStage::kAll;
+  run.directory = migrations.known();
+  const int code = apply_all(context, migrations, *plan, std::move(run));
+  if (auto ended = migrations.target().break_glass_end(); !ended && code == kExitOk) {
+    return fail(context, kExitIndeterminate, ended.error().message);
+  }
+  if (code == kExitOk) {
+    context.narrator.say(fmt::format("applied {} step{} under token {}; the daemon learns of it from the next join",
+                                     plan->steps.size(), plan->steps.size() == 1 ? "" : "s", started.token.value));
+  }
+  return code;
+}
+
+}  // namespace syzygy::cli

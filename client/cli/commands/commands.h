@@ -1,0 +1,60 @@
+// commands.h - one function per command: from its options to an exit code. Each prints what a person or a pipeline
+// needs.
+#pragma once
+
+#include <memory>
+#include <stop_token>
+
+#include "client/cli/config/arguments.h"
+#include "client/cli/config/settings.h"
+#include "client/cli/output/narrator.h"
+#include "client/cpp/client.h"
+#include "client/cpp/stop.h"
+
+namespace syzygy::cli {
+
+struct Context {
+  const Settings& settings;
+  Narrator& narrator;
+  const StopSource& stop;
+  std::stop_token quit;  // requested with `stop`
+};
+
+// One overload per command, each in the file of that name; sever, leave and resolve are in operator.cpp.
+int run_command(const Context& context, const MigrateArgs& args);
+int run_command(const Context& context, const ExecArgs& args);
+int run_command(const Context& context, const WaitArgs& args);
+int run_command(const Context& context, const VoteArgs& args);
+int run_command(const Context& context, const PresenceArgs& args);
+int run_command(const Context& context, const SidecarArgs& args);
+int run_command(const Context& context, const StatusArgs& args);
+int run_command(const Context& context, const TargetArgs& args);
+int run_command(const Context& context, const HistoryArgs& args);
+int run_command(const Context& context, const GuardArgs& args);
+int run_command(const Context& context, const SeverArgs& args);
+int run_command(const Context& context, const LeaveArgs& args);
+int run_command(const Context& context, const ResolveArgs& args);
+int run_command(const Context& context, const LintArgs& args);
+int run_command(const Context& context, const SplitArgs& args);
+int run_command(const Context& context, const PlanArgs& args);
+int run_command(const Context& context, const CheckArgs& args);
+int run_command(const Context& context, const ExplainArgs& args);
+int run_command(const Context& context, const DoctorArgs& args);
+int run_command(const Context& context, const AuditArgs& args);
+
+int run_break_glass(const Context& context, const MigrateArgs& args);  // migrate --break-glass
+
+// Opens the client of the daemon; on an error says it, and gives its exit code in `code`.
+std::shared_ptr<Client> open_client(const Context& context, int& code);
+
+// Says the error, and gives its exit code.
+int fail(const Context& context, const Error& error);
+int fail(const Context& context, int code, const std::string& message);
+
+// 0, or the exit code of a required setting that is missing: says which, and all the ways to give it.
+int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
+
+// Who does this: --actor, else the user's name and host.
+std::string actor_of(const Settings& settings);
+
+}  // namespace syzygy::cli

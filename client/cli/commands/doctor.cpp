@@ -1,0 +1,323 @@
+// syzygy doctor: what usually goes wrong, what caused it, and the next command to type.
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <ctime>
+#include <set>
+
+#include "base/shell.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+#include "client/cli/run/convert.h"
+#include "client/cli/run/migrations.h"
+#include "client/cpp/probe.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kProbeMax{3'000};
+constexpr Duration kClockSkewMax{30'000};
+
+std::string indented(std::string lines) {
+  for (std::size_t at = 0; (at = lines.find('\n', at)) != std::string::npos; at += 5) lines.insert(at + 1, "    ");
+  return lines;
+}
+
+class Doctor {
+ public:
+  explicit Doctor(const Context& context) : context_(context), s_(context.settings) {}
+
+  int run() {
+    look_at_settings();
+    const bool answers = look_at_daemon();
+    if (answers && s_.target.empty()) look_at_targets();
+    if (answers && !s_.target.empty()) look_at_target();
+    if (!s_.database.empty()) look_at_database();
+    if (!s_.dir.empty()) look_at_directory();
+    print();
+    for (const migration::Finding& finding : findings_) {
+      if (!finding.ok) return kExitFindings;
+    }
+    return kExitOk;
+  }
+
+ private:
+  void good(std::string name, std::string cause) { findings_.push_back({std::move(name), true, std::move(cause), {}}); }
+  void bad(std::string name, std::string cause, std::string next) {
+    findings_.push_back({std::move(name), false, std::move(cause), std::move(next)});
+  }
+
+  // No fault, but no good word either.
+  void passed_over(std::string name, std::string cause, std::string next) {
+    passed_over_.insert(name);
+    findings_.push_back({std::move(name), true, std::move(cause), std::move(next)});
+  }
+
+  void look_at_settings() {
+    if (s_.database.empty())
+      passed_over("database", "none is named, so it was not looked at",
+                  "syzygy doctor --database postgresql://user@host/db");
+    if (s_.dir.empty())
+      passed_over("migrations", "no directory is named, so it was not looked at", "syzygy doctor --dir migrations");
+  }
+
+  // What stands in the way of a target, with the daemon's own words and commands. False: nothing does.
+  bool look_at_cause(const std::string& name, const v1::Cause& cause) {
+    const bool waits = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause.attention() == v1::ATTENTION_WAITS ||
+                       cause.has_lock();
+    if (!waits) return false;
+    v1::Cause plain = cause;
+    plain.clear_next();
+    const auto typed = typed_by(s_);
+    std::string next = "syzygy status --target " + for_shell(name);
+    if (!cause.next().empty()) next = cause.next(0).command() + "   # " + cause.next(0).does();
+    bad("target " + name, cause_text(plain, typed), typed(next));
+    for (int i = 1; i < cause.next_size(); ++i) {
+      findings_.back().next += "\n  or: " + typed(cause.next(i).command() + "   # " + cause.next(i).does());
+    }
+    return true;
+  }
+
+  // Of all targets those that wait for something.
+  void look_at_targets() {
+    v1::ListTargetsRequest request;
+    request.set_page_size(1'000);
+    std::size_t seen = 0, waiting = 0;
+    for (;;) {
+      const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+      if (!page) return bad("targets", page.error().message, typed_here("syzygy status", s_));
+      for (const auto& target : page->targets()) {
+        ++seen;
+        waiting += look_at_cause(target.name(), target.cause()) ? 1 : 0;
+      }
+      if (page->next_page_token().empty()) break;
+      request.set_page_token(page->next_page_token());
+    }
+    if (waiting == 0) good("targets", fmt::format("{} known, none of them waits for anybody", seen));
+  }
+
+  void look_at_clock(const v1::ListTargetsResponse& answer) {
+    if (!answer.has_now()) return;  // a daemon of 0.1.0
+    const auto theirs = std::chrono::system_clock::time_point(std::chrono::seconds(answer.now().seconds()));
+    const auto ours = std::chrono::system_clock::now();
+    const auto skew = std::chrono::duration_cast<Duration>(theirs > ours ? theirs - ours : ours - theirs);
+    if (skew <= kClockSkewMax) return good("clock", "agrees with the daemon's");
+    bad("clock",
+        fmt::format(
+            "the daemon's clock and this machine's differ by {} s; leases are safe, but times in histories mislead",
+            skew.count() / 1'000),
+        "timedatectl   # here, on the daemon's host, and on its store's");
+  }
+
+  [[nodiscard]] std::string readyz(const Endpoint& endpoint) const {
+    if (endpoint.port != kGrpcPortDefault)
+      return "journalctl -u syzygyd   # on its host; or ask /readyz at its HTTP port";
+    const std::string& host = endpoint.host;
+    return s_.tls ? "curl --insecure https://" + host + ":7410/readyz" : "curl http://" + host + ":7410/readyz";
+  }
+
+  bool look_at_daemon() {
+    auto endpoints = parse_endpoints(s_.daemon);
+    if (!endpoints) {
+      bad("daemon", endpoints.error().message, "syzygy doctor --daemon 127.0.0.1:7411");
+      return false;
+    }
+    ClientOptions options;
+    options.endpoints = *endpoints;
+    options.tls = s_.tls;
+    options.ca_file = s_.ca_file;
+    options.cert_file = s_.cert_file;
+    options.key_file = s_.key_file;
+    options.server_name = s_.server_name;
+    options.token_file = s_.token_file;
+    options.insecure_token = s_.insecure_token;
+    options.connect_timeout = kProbeMax;
+    bool any = false;
+    for (const Endpoint& endpoint : *endpoints) any = look_at_endpoint(endpoint, options) || any;
+    if (!any) return false;
+    auto client = Client::open(options);
+    if (!client) {
+      bad("daemon", client.error().message, "syzygy doctor --help   # see --token-file and --ca-file");
+      return false;
+    }
+    client_ = *client;
+    const auto answer =
+        client_->list_targets(v1::ListTargetsRequest{}, Bound{BootClock::now() + kProbeMax, &context_.stop});
+    if (answer) {
+      look_at_clock(*answer);
+      if (!answer->not_ready().empty()) bad("store", answer->not_ready(), readyz(endpoints->front()));
+      return true;
+    }
+    if (answer.error().code == ErrorCode::kUnauthenticated || answer.error().code == ErrorCode::kPermissionDenied) {
+      bad("token", "the daemon refuses this client: " + answer.error().message,
+          "syzygy doctor --token-file /path/to/the/daemon's/token");
+    } else {
+      const bool store = answer.error().reason.starts_with("STORE_");  // the daemon's own word
+      bad("daemon",
+          (store ? "it answers, but not its store: " : "it accepts connections, but does not answer: ") +
+              answer.error().message,
+          readyz(endpoints->front()));
+    }
+    return false;
+  }
+
+  bool look_at_endpoint(const Endpoint& endpoint, const ClientOptions& options) {
+    Probe seen = probe(endpoint, options, kProbeMax);
+    if (const std::string at = endpoint.text() + ": "; seen.said.starts_with(at)) seen.said.erase(0, at.size());
+    const std::string name = "daemon " + endpoint.text();
+    switch (seen.answer) {
+      case Answer::kHttp2:
+        look_at_certificate(name, seen);
+        return true;
+      case Answer::kHttp1:
+        bad(name, seen.said,
+            "syzygy doctor --daemon " + Endpoint{endpoint.host, kGrpcPortDefault}.text() +
+                "   # gRPC is 7411, HTTP is 7410");
+        break;
+      case Answer::kRefused:
+        bad(name, seen.said, "systemctl status syzygyd   # on that host; or start it: syzygyd");
+        break;
+      case Answer::kWantsTls:
+        bad(name, seen.said, typed_here("syzygy doctor --tls --ca-file CA-FILE", s_));
+        break;
+      case Answer::kNoTls:
+        bad(name, seen.said, "syzygy doctor --daemon " + endpoint.text() + "   # without --tls and --ca-file");
+        break;
+      case Answer::kUntrusted:
+        bad(name, seen.said,
+            typed_here("syzygy doctor --ca-file CA-FILE   # of the authority that signed the daemon's certificate",
+                       s_));
+        break;
+      case Answer::kExpired:
+        bad(name, seen.said, typed_here("syzygy doctor   # when it is renewed", s_));
+        break;
+      case Answer::kWrongName:
+        bad(name, seen.said, typed_here("syzygy doctor --server-name NAME   # as the certificate says", s_));
+        break;
+      default:
+        bad(name, seen.said, "ping " + endpoint.host);
+        break;
+    }
+    return false;
+  }
+
+  void look_at_certificate(const std::string& name, const Probe& seen) {
+    constexpr std::int64_t kDay = 86'400;
+    const std::int64_t left = seen.certificate_ends - std::time(nullptr);
+    if (seen.certificate_ends == 0 || left > 14 * kDay) return good(name, seen.said);
+    google::protobuf::Timestamp ends;
+    ends.set_seconds(seen.certificate_ends);
+    bad(name,
+        fmt::format("its certificate ends on {}, in {} days: put a renewed one in its place", time_text(ends),
+                    left / kDay),
+        "openssl x509 -enddate -noout -in tls.crt   # on the daemon's host, which reads a renewed file by itself");
+  }
+
+  void look_at_target() {
+    v1::GetTargetRequest request;
+    request.set_target(s_.target);
+    const auto answer = client_->get_target(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+    if (!answer) {
+      if (answer.error().code == ErrorCode::kNotFound) {
+        good("target " + s_.target, "the daemon has not heard of it yet: nobody joined");
+      } else {
+        bad("target " + s_.target, answer.error().message, typed_here("syzygy status", s_));
+      }
+      return;
+    }
+    target_ = answer->target();
+    if (target_->frozen())
+      bad("target " + s_.target, "it is frozen: its record is of a newer syzygyd, or damaged, or an invariant failed",
+          "journalctl -u syzygyd   # names the replay file; please report it");
+    if (target_->has_cause()) {
+      if (!target_->frozen() && !look_at_cause(s_.target, target_->cause()))
+        good("target " + s_.target, target_->cause().text());
+      return;
+    }
+    for (const auto& round : target_->rounds()) {  // a daemon of 0.1.0
+      if (round.state() != v1::ROUND_STATE_INDETERMINATE) continue;
+      bad("round " + round.id(), "it is INDETERMINATE and holds the target: " + round.outcome().message(),
+          "syzygy resolve --target " + for_shell(s_.target) + retyped(s_) + " --reason \"...\"");
+    }
+  }
+
+  void look_at_database() {
+    for (migration::Finding& finding : migration::diagnose_target(s_.database, target_options(context_)))
+      findings_.push_back(std::move(finding));
+    if (!target_ || !target_->has_binding()) return;
+    auto opened = migration::open_target(s_.database, target_options(context_));
+    if (!opened) return;
+    const auto identity = (*opened)->identity();
+    if (!identity) return;
+    const v1::Binding mine = binding_of(*identity, s_.application);
+    const v1::Binding& bound = target_->binding();
+    if (!mine.minted_id().empty() && (mine.minted_id() != bound.minted_id() || mine.system_id() != bound.system_id() ||
+                                      mine.database() != bound.database())) {
+      bad("binding",
+          "the target " + s_.target + " is bound to the database " + bound.database() + " (system " +
+              bound.system_id() + "), and this is " + mine.database() + " (system " + mine.system_id() + ")",
+          rebind_command(s_, "it has taken the place of the other") + "   # or use another --target");
+    } else {
+      good("binding", "the target and the database know each other");
+    }
+  }
+
+  void look_at_directory() {
+    const auto directory = read_directory(s_.dir, source_options(s_));
+    if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(s_.dir));
+    good("migrations", fmt::format("{} migrations, the last is {}", directory->size(), directory->back().id.value));
+    if (s_.database.empty()) return;
+    auto opened = Migrations::open(context_);
+    if (!opened) return;  // said already
+    const auto looked = opened->look();
+    if (!looked && looked.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
+    const bool disagrees =
+        !looked && (looked.error().reason == "STEP_CHANGED" || looked.error().reason == "OUT_OF_ORDER");
+    if (!looked && !disagrees) return bad("plan", looked.error().message, "syzygy plan --dir " + for_shell(s_.dir));
+    if (!looked) {
+      return bad("history", "the directory disagrees with the history in the database: " + looked.error().message,
+                 typed_here("syzygy history --database URL", s_));
+    }
+    std::string more;
+    for (const StepId& id : looked->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
+    if (!more.empty()) {
+      return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",
+                 typed_here("syzygy history --database URL", s_));
+    }
+    good("history", fmt::format("agrees with the directory; {} pending", looked->plan.steps.size()));
+  }
+
+  void print() const {
+    if (s_.output == "json") {
+      boost::json::array all;
+      for (const migration::Finding& f : findings_)
+        all.push_back(boost::json::object{{"name", f.name},
+                                          {"ok", f.ok},
+                                          {"looked", !passed_over_.contains(f.name)},
+                                          {"cause", f.cause},
+                                          {"next", f.next}});
+      fmt::print("{}\n", boost::json::serialize(boost::json::object{{"findings", all}}));
+      return;
+    }
+    for (const migration::Finding& f : findings_) {
+      const bool passed_over = passed_over_.contains(f.name);
+      fmt::print("{}  {}: {}\n", passed_over ? "--  " : f.ok ? "ok  " : "look", f.name, f.cause);
+      if ((!f.ok || passed_over) && !f.next.empty()) fmt::print("      next: {}\n", indented(f.next));
+    }
+  }
+
+  const Context& context_;
+  const Settings& s_;
+  std::vector<migration::Finding> findings_;
+  std::set<std::string> passed_over_;
+  std::shared_ptr<Client> client_;
+  std::optional<v1::Target> target_;
+};
+
+}  // namespace
+
+int run_command(const Context& context, const DoctorArgs&) { return Doctor(context).run(); }
+
+}  // namespace syzygy::cli

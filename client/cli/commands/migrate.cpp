@@ -1,0 +1,357 @@
+// syzygy migrate: the native applier, and --plan.
+#include <algorithm>
+
+#include "applier/compare.h"
+#include "base/kill_point.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/commands/plan.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+#include "client/cli/run/convert.h"
+#include "client/cli/run/driver.h"
+#include "client/cli/run/ending.h"
+#include "client/cli/run/migrations.h"
+#include "client/cli/run/stop_watch.h"
+
+namespace syzygy::cli {
+namespace {
+
+class NativeRunner : public Runner {
+ public:
+  NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations)
+      : context_(context), args_(args), migrations_(std::move(migrations)) {}
+
+  void attach(Session& session) { session_ = &session; }
+
+  Result<Pending> read_pending(ReadCause cause) override {
+    auto looked = migrations_.look_before_applying();
+    if (!looked) return std::unexpected(looked.error());
+    if (const std::string why = why_everything(context_.settings, looked->plan);
+        cause == ReadCause::kFirst && !why.empty()) {
+      context_.narrator.say(why);
+    }
+    auto identity = migrations_.target().identity(looked->snapshot);
+    if (!identity) return std::unexpected(identity.error());
+    named_ = looked->snapshot.target == context_.settings.target;
+    other_stage_ = other_stage_pending(looked->plan);
+    for (const Step& step : looked->plan.plan.steps) {
+      if (step.stage == Stage::kUnknown) last_unknown_ = step.id;
+    }
+    Pending pending;
+    if (!looked->plan.plan.steps.empty()) pending.plan = to_proto(looked->plan.plan);
+    for (int i = 0; const PlannedStep& step : looked->plan.steps)
+      pending.plan->mutable_steps(i++)->set_name(whole_name(step));
+    pending.binding = binding_of(*identity, context_.settings.application);
+    pending.snapshot = snapshot_of(looked->snapshot, looked->snapshot.recent, looked->plan.last_known);
+    return pending;
+  }
+
+  Result<Arrival> look(const v1::Plan& plan) {
+    const auto snapshot = migrations_.target().snapshot();
+    if (!snapshot) return std::unexpected(snapshot.error());
+    const auto missing = migration::first_missing(from_proto(TargetName{context_.settings.target}, plan), *snapshot);
+    if (!missing) return Arrival{};
+    const auto identity = migrations_.target().identity(*snapshot);
+    return Arrival{missing->value, identity && identity->standby};
+  }
+
+  void explain(Ended& ended) const {
+    if (ended.outcome == "nothing_pending" && !other_stage_.empty()) ended.message = other_stage_;
+    // A daemon of 0.1.0 knows no unknown stage, and says so in words that are the API's: here is what to do.
+    if (last_unknown_.empty() || !ended.message.contains(".stage has the value 4, which this daemon does not know"))
+      return;
+    ended.message =
+        "the daemon is older than this syzygy (it is 0.1.0), and takes no migration whose stage nobody has said, such "
+        "as " +
+        last_unknown_.value + ". Upgrade syzygyd; or let every cluster pass --stages-after " + last_unknown_.value +
+        ", which says that up to there no stage is asked for";
+  }
+
+  std::optional<Error> joined() override { return named_ ? std::nullopt : bind(migrations_.target()); }
+  [[nodiscard]] std::optional<Error> barred() const override { return barred_; }
+
+  Claimed claim(const happening::Elected& elected) override {
+    Claimed claimed;
+    const auto decline = [&](std::string why) {
+      claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
+      claimed.reason = std::move(why);
+      return claimed;
+    };
+    // The tables may have an older layout, which is enough for reading.
+    if (auto prepared = migrations_.target().prepare(); !prepared) {
+      if (prepared.error().code != ErrorCode::kUnavailable) barred_ = prepared.error();
+      return decline(prepared.error().message);
+    }
+    const auto fencing = migrations_.target().fencing();
+    if (!fencing) return decline(fencing.error().message);
+    fenced_ = true;
+    for (const auto& step : elected.round.plan().steps())
+      fenced_ = fenced_ && (step.atomic() || fencing->outside_transaction);
+    if (!fenced_) context_.narrator.warn("steps outside a transaction run unfenced here: " + fencing->why_not);
+
+    migration::ClaimRequest request;
+    request.token = elected.token;
+    request.incarnation = session_->incarnation();
+    request.round = RoundId{elected.round.id()};
+    request.fenced = fenced_;
+    request.policy =
+        args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+    request.wait_max = std::min(database_wait_limit(context_.settings), time_left(*session_));
+    const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
+    const auto on_progress = [this](const migration::Progress& progress) { report({}, 0, progress); };
+    auto result = migrations_.target().claim(request, on_progress, stop.token());
+    if (const Error* error = std::get_if<Error>(&result)) {
+      if (error->reason == "TARGET_NAME_DIFFERS" || error->metadata.contains("read_only")) barred_ = *error;
+      return decline(error->message);
+    }
+    if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
+      claimed.claim = v1::ConfirmRequest::CLAIM_REFUSED;
+      claimed.row_token = refused->row.token;
+      return claimed;
+    }
+    if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result))
+      return decline("blocked by " + blocked->blocker.session);
+    if (std::holds_alternative<migration::ClaimCancelled>(result)) return decline("stopped while it claimed");
+
+    SYZYGY_KILL_POINT("applier.claimed");
+    const auto& complete = std::get<migration::Claimed>(result);
+    claimed.claim = v1::ConfirmRequest::CLAIM_COMPLETE;
+    claimed.fenced = fenced_;
+    const Plan plan = from_proto(TargetName{context_.settings.target}, elected.round.plan());
+    claimed.finding = finding_of(migration::compare(plan, request.round, complete.snapshot, complete.previous),
+                                 request.round, complete.snapshot);
+    // The plan is computed again from what the claim showed: what is applied is what is pending now, or nothing.
+    auto again = migrations_.plan(complete.snapshot);
+    if (!again) return decline("the plan cannot be made any more: " + again.error().message);
+    steps_ = std::move(again->steps);
+    first_deployment_ = !again->beginning.empty() && again->plan.stage == PlanStage::kAll;
+    if (!elected.round.recovery() && claimed.finding->kind() == v1::Finding::KIND_WHOLE && again->plan != plan) {
+      claimed.finding->set_kind(v1::Finding::KIND_OTHER);
+    }
+    return claimed;
+  }
+
+  RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override {
+    const Plan plan = from_proto(TargetName{context_.settings.target}, round.plan());
+    migration::RunRequest request;
+    migration::RunInfo& info = request.run;
+    info.round = RoundId{round.id()};
+    info.token = token;
+    info.incarnation = session_->incarnation();
+    info.who = context_.settings.party + " (" + actor_of(context_.settings) + ")";
+    info.first_deployment = first_deployment_;
+    info.directory = migrations_.known();
+    request.plan = plan.steps;
+    request.from = from_step;
+    request.pending = steps_;
+    request.settle_max = database_wait_limit(context_.settings);
+
+    migration::RunObserver observer = narrating_observer(context_.narrator, plan);
+    observer.on_step = [&](std::size_t index) {
+      session_->progress(to_proto(plan.steps[index].id.value, index, migration::Progress{}));
+    };
+    observer.on_progress = [&](std::size_t index, const migration::Progress& progress) {
+      report(plan.steps[index].id.value, index, progress);
+    };
+    const StopWatch stop(*session_, args_.apply_timeout, fenced_ ? heeded_by_fenced : heeded_by_unfenced);
+    const migration::RunSummary summary = migration::apply_steps(migrations_.target(), request, observer, stop.token());
+    const Stopping at{info, plan, summary.index, stop};
+    return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
+  }
+
+ private:
+  // Where a run has ended.
+  struct Stopping {
+    const migration::RunInfo& info;
+    const Plan& plan;
+    std::size_t index;
+    const StopWatch& stop;
+
+    [[nodiscard]] const std::string& step() const { return plan.steps[index].id.value; }
+  };
+
+  // Each statement was answered: whoever claims after an unfenced run need not ask what became of it.
+  void ended_by_itself(const migration::RunInfo& info) {
+    if (!fenced_) static_cast<void>(migrations_.target().mark_ended(info.token, info.incarnation));
+  }
+
+  RunEnd end_of(const migration::Completed& completed, const Stopping& at) {
+    ended_by_itself(at.info);
+    RunReported done;
+    done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
+    done.result.steps_done = static_cast<std::uint32_t>(at.plan.steps.size());
+    done.result.in_target = completed.outcome_written;
+    done.result.session_ended = true;
+    done.outcome_stands = completed.outcome_written;
+    return done;
+  }
+
+  // The daemon elects again, and the next claim compares the whole plan with the history.
+  RunEnd end_of(const migration::Changed& changed, const Stopping&) {
+    context_.narrator.warn(changed.detail);
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_CHANGED;
+    report.result.message = changed.detail;
+    report.result.session_ended = true;
+    return report;
+  }
+
+  static RunEnd end_of(const migration::FencedOut& out, const Stopping&) {
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_FENCED_OUT;
+    report.result.message = "fenced out by token " + std::to_string(out.by.value);
+    report.result.row_token = out.by;
+    report.result.session_ended = true;
+    return report;
+  }
+
+  RunEnd end_of(const migration::StepFailed& failure, const Stopping& at) {
+    ended_by_itself(at.info);
+    RunReported report = failed(at, migrations_.in_its_words(failure.message));
+    if (failure.unfinished) {
+      report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+      report.exit_code = kExitIndeterminate;
+    }
+    return report;
+  }
+
+  RunEnd end_of(const migration::Cancelled& cancelled, const Stopping& at) {
+    if (at.stop.timed_out()) {
+      return failed(at, "stopped after --apply-timeout " + duration_text(args_.apply_timeout) + ", rolled back");
+    }
+    const bool severed = session_->must_stop() == Session::MustStop::kSevered;
+    RunLeft left;
+    left.reason = severed ? "severed" : "stopped on a signal";
+    left.signal = context_.stop.signal();
+    // After a signal no new connection is opened. Without a finding, the next claim reads the history instead.
+    if (const auto snapshot = migrations_.target().snapshot(at.info.round)) {
+      left.finding =
+          finding_of(migration::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
+    } else if (severed && !cancelled.nothing_left) {
+      // A severed round has no next claim, and leaving would record it as failed.
+      return RunLost{"severed during non-transactional step " + at.step() +
+                         ", and its state cannot be read: " + snapshot.error().message,
+                     std::nullopt};
+    }
+    return left;
+  }
+
+  static RunEnd end_of(const migration::NotPending&, const Stopping& at) {
+    return failed(at, "step " + at.step() + " of the round is not pending here any more; nothing of it was run");
+  }
+
+  RunEnd end_of(const migration::ConnectionUnstable& unstable, const Stopping& at) {
+    ended_by_itself(at.info);
+    return failed(at, unstable_text(at.step(), unstable));
+  }
+
+  static RunEnd end_of(const migration::PartlyApplied&, const Stopping& at) {
+    RunReported report = failed(at, partly_applied_text(at.step()));
+    report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
+    report.result.session_ended = false;
+    report.exit_code = kExitIndeterminate;
+    return report;
+  }
+
+  RunEnd end_of(const migration::Unsettled& unsettled, const Stopping& at) {
+    if (context_.stop.signal() != 0) {
+      // Behind a fence that is no riddle: whoever claims next waits for the old session, and looks.
+      return RunLost{"left while the database did not answer; step " + at.step() +
+                         " is rolled back unless its COMMIT had arrived, and the next syzygy migrate finds out",
+                     kExitSignalBase + context_.stop.signal()};
+    }
+    const std::string why = unsettled.why         ? unsettled.why->message
+                            : at.stop.timed_out() ? "the database did not answer when --apply-timeout was over"
+                                                  : "the database cannot be reached";
+    return RunLost{unsettled_text(at.step(), why), std::nullopt};
+  }
+
+  static RunReported failed(const Stopping& at, std::string message) {
+    RunReported report;
+    report.result.result = v1::ReportRequest::RESULT_FAILED;
+    report.result.message = std::move(message);
+    report.result.failed_step = at.step();
+    report.result.steps_done = static_cast<std::uint32_t>(at.index);
+    report.result.session_ended = true;
+    report.exit_code = kExitFailed;
+    return report;
+  }
+
+  // To the terminal and to the daemon. `step` is empty during the claim.
+  void report(const std::string& step, std::size_t index, const migration::Progress& progress) {
+    using Kind = migration::Progress::Kind;
+    narrate(context_.narrator, step, progress);
+    if (progress.kind == Kind::kWarning) return;
+    // That the only statement runs is news only to who was told that it waits.
+    const bool was_blocked = std::exchange(blocked_, progress.kind == Kind::kBlocked);
+    if (progress.kind == Kind::kStatement && progress.total <= 1 && !was_blocked) return;
+    session_->progress(to_proto(step, index, progress));
+    if (progress.blocker) say_what_ends(progress.blocker->pid);
+  }
+
+  // Once for each holder that stays, in the words that the daemon has for the other pipelines.
+  void say_what_ends(int holder) {
+    const auto view = session_->view();
+    if (view == nullptr || view->cause().lock().pid() != holder || holder == 0) return;
+    if (std::exchange(holder_told_, holder) != holder)
+      context_.narrator.say(cause_text(view->cause(), typed_by(context_.settings)));
+  }
+
+  const Context& context_;
+  const MigrateArgs& args_;
+  Migrations migrations_;
+  Session* session_ = nullptr;
+  int holder_told_ = 0;
+  bool blocked_ = false;     // the last progress was kBlocked
+  bool named_ = false;       // the fence row already has the target's name
+  std::string other_stage_;  // see other_stage_pending()
+  bool fenced_ = true;
+  bool first_deployment_ = false;
+  StepId last_unknown_;  // of the steps that were read last
+  std::optional<Error> barred_;
+  std::vector<PlannedStep> steps_;
+};
+
+}  // namespace
+
+int run_command(const Context& context, const MigrateArgs& args) {
+  const Settings& s = context.settings;
+  for (const auto& [value, flag, example] : {std::tuple(s.target, "--target", "orders-prod"),
+                                             std::tuple(s.database, "--database", "postgresql://orders@db/orders"),
+                                             std::tuple(s.dir, "--dir", "migrations")}) {
+    if (const int code = require(context, value, flag, example)) return code;
+  }
+  if (s.pre_deploy && s.post_deploy) {
+    return fail(context, kExitUsage,
+                "--pre-deploy and --post-deploy exclude each other; leave both out to apply whatever is pending");
+  }
+  if (!args.plan_only && !args.break_glass) {
+    if (const int code = require(context, s.party, "--party", "eu-west")) return code;
+  }
+  auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kPatiently);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
+  if (!args.plan_only) end_on_signal(false);
+  if (args.break_glass) return run_break_glass(context, args);
+  if (args.plan_only) {
+    auto looked = opened->look();
+    if (!looked) return fail(context, plan_exit_code(looked.error()), looked.error().message);
+    return show_plan(context, opened->describe(), looked->plan);
+  }
+  // It connects to the daemon while the database is read.
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  NativeRunner runner(context, args, std::move(*opened));
+  SessionOptions options = session_options(s);
+  options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };
+  options.look = [&](const v1::Plan& plan) { return runner.look(plan); };
+  Session session(client, std::move(options), &context.stop);
+  runner.attach(session);
+  Ended ended = drive(session, runner, context);
+  runner.explain(ended);
+  return finish(ended, context.narrator, s);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,289 @@
+// syzygy sever, leave, resolve: what an operator does about a round.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/shown.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+#include "client/cli/run/convert.h"
+#include "client/cli/run/driver.h"
+#include "client/cli/run/migrations.h"
+
+namespace syzygy::cli {
+namespace {
+
+Bound bound(const Context& context) { return {BootClock::now() + context.settings.connect_timeout, &context.stop}; }
+
+void show(const Context& context, const v1::Target& target) {
+  fmt::print("{}", context.settings.output == "json" ? to_json(target) + "\n"
+                                                     : target_report(target, typed_by(context.settings)));
+}
+
+const v1::Round* indeterminate(const v1::Target& target, const std::string& id) {
+  for (const auto& round : target.rounds()) {
+    if (round.state() == v1::ROUND_STATE_INDETERMINATE && (id.empty() || round.id() == id)) return &round;
+  }
+  return nullptr;
+}
+
+// Only the database that the target is bound to can say how its round ended.
+Result<void> is_the_targets(const Context& context, migration::Target& target, const v1::Target& seen) {
+  const auto identity = target.identity();
+  if (!identity) return std::unexpected(identity.error());
+  const v1::Binding mine = binding_of(*identity, context.settings.application);
+  if (mine.minted_id().empty()) {
+    return failure(ErrorCode::kFailedPrecondition, "TARGET_NOT_BOUND",
+                   target.describe() + " holds nothing of Syzygy's, so it cannot say how the round ended; give " +
+                       context.settings.target + "'s own database, or, where it has none, --attest-stopped alone");
+  }
+  const v1::Binding& bound = seen.binding();
+  if (!seen.has_binding() || (mine.minted_id() == bound.minted_id() && mine.system_id() == bound.system_id() &&
+                              mine.database() == bound.database())) {
+    return {};
+  }
+  return failure(ErrorCode::kFailedPrecondition, "TARGET_BOUND_ELSEWHERE",
+                 context.settings.target + " is bound to the database " + bound.database() + " (system " +
+                     bound.system_id() + "), and " + target.describe() +
+                     " is another one; give --database the target's own");
+}
+
+// Claims the fence with the operator's token and reads whether the round's outcome stands there.
+Result<void> claim_and_read(const Context& context, migration::Target& target, const std::string& round,
+                            v1::ResolveRequest& finish) {
+  migration::ClaimRequest request;
+  request.token = Token{finish.token()};
+  request.incarnation = IncarnationId{finish.request().incarnation()};
+  request.round = RoundId{round};
+  request.wait_max = Duration{60'000};
+  const auto result =
+      target.claim(request, [&](const migration::Progress& p) { narrate(context.narrator, "", p); }, context.quit);
+  if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
+  if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
+    return failure(ErrorCode::kAborted, "CLAIM_REFUSED",
+                   "the target's row holds token " + std::to_string(refused->row.token.value) +
+                       ", above this resolution's " + std::to_string(finish.token()) + "; run syzygy resolve again");
+  }
+  if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result)) {
+    return failure(
+        ErrorCode::kUnavailable, "CLAIM_BLOCKED",
+        "a session still runs in the target (" + blocked->blocker.session + "); end it, then run syzygy resolve again");
+  }
+  const auto* claimed = std::get_if<migration::Claimed>(&result);
+  if (claimed == nullptr) return failure(ErrorCode::kCancelled, "STOPPED", "stopped while it claimed the target");
+  finish.set_claimed(true);
+  if (claimed->snapshot.outcome) {
+    auto& found = *finish.mutable_found();
+    found.set_round_id(round);
+    found.set_token(claimed->snapshot.outcome->token.value);
+    found.set_state(claimed->snapshot.outcome->outcome == migration::Outcome::kSucceeded ? v1::ROUND_STATE_SUCCEEDED
+                                                                                         : v1::ROUND_STATE_FAILED);
+  }
+  return {};
+}
+
+migration::RunInfo run_of(const v1::ResolveRequest& finish) {
+  migration::RunInfo run;
+  run.round = RoundId{finish.round_id()};
+  run.token = Token{finish.token()};
+  run.incarnation = IncarnationId{finish.request().incarnation()};
+  run.who = finish.actor();
+  return run;
+}
+
+// The operator has looked: what the round left half-way may run again, and so may what a round left half-way that the
+// store has lost. REQUIRES: claimed and attested.
+Result<void> settle_begun(const Context& context, migration::Target& target, const Plan& plan,
+                          const v1::ResolveRequest& finish) {
+  std::vector<StepId> steps;
+  steps.reserve(plan.steps.size());
+  for (const Step& step : plan.steps) steps.push_back(step.id);
+  const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
+  if (!settled) return std::unexpected(settled.error());
+  for (const migration::BegunStep& mark : *settled) {
+    context.narrator.say("step " + mark.id.value + " is not in the history, and will be done again");
+  }
+  return {};
+}
+
+// Another tool's history table, if Syzygy keeps one in step, needs the names and checksums of the files.
+Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings, const migration::Snapshot& snapshot,
+                                                        const Step& step) {
+  const auto kept = std::ranges::find_if(snapshot.foreign, &migration::ForeignHistory::kept);
+  if (kept == snapshot.foreign.end()) return {};
+  const auto needs_directory = [&] {
+    return failure(ErrorCode::kInvalidArgument, "DIRECTORY_REQUIRED",
+                   "step " + step.id.value + " must also be recorded in " + kept->tool + "'s " + kept->table +
+                       "; rerun this command with --dir and the directory that contains that migration");
+  };
+  if (settings.dir.empty()) return needs_directory();
+  const auto directory = read_directory(settings.dir, source_options(settings));
+  if (!directory) return std::unexpected(directory.error());
+  if (find_migration(*directory, step.id) == nullptr) return needs_directory();
+  return migration::known_steps(*directory);
+}
+
+// The operator has verified that the interrupted step is complete. Steps that never began stay pending. REQUIRES:
+// claimed and attested.
+Result<void> record_interrupted(const Context& context, migration::Target& target, const Plan& plan,
+                                const v1::ResolveRequest& finish) {
+  if (plan.opaque) return {};
+  migration::RunInfo run = run_of(finish);
+  auto snapshot = target.snapshot();
+  for (const Step& step : plan.steps) {
+    if (!snapshot) break;
+    const migration::BegunStep* mark = migration::unfinished(*snapshot, step.id);
+    if (mark == nullptr || mark->direction != step.direction) continue;
+    auto directory = directory_for(context.settings, *snapshot, step);
+    if (!directory) return std::unexpected(directory.error());
+    run.directory = std::move(*directory);
+    const bool last = &step == &plan.steps.back();
+    if (auto recorded = target.record_begun(run, step, last, finish.reason()); !recorded) return recorded;
+    context.narrator.say("recorded step " + step.id.value +
+                         (step.direction == Direction::kUp ? " as applied" : " as reverted"));
+    snapshot = target.snapshot();
+  }
+  if (!snapshot) return std::unexpected(snapshot.error());
+  if (const auto missing = migration::first_missing(plan, *snapshot)) {
+    context.narrator.say("step " + missing->value + " of this round is still pending; rerun the pipeline to apply it");
+  }
+  return {};
+}
+
+bool in_a_round(const v1::Target& target, const std::string& incarnation) {
+  return std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
+    return std::ranges::any_of(round.members(),
+                               [&](const v1::Member& one) { return one.incarnation() == incarnation; });
+  });
+}
+
+}  // namespace
+
+int run_command(const Context& context, const SeverArgs& args) {
+  if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
+  if (const int code = require(context, context.settings.reason, "--reason", "wrong plan")) return code;
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  v1::SeverRequest request;
+  *request.mutable_request() = fresh_request();
+  request.set_target(context.settings.target);
+  request.set_round_id(args.round);
+  request.set_reason(context.settings.reason);
+  request.set_actor(actor_of(context.settings));
+  const auto answer = client->sever(request, bound(context));
+  if (!answer) return fail(context, answer.error());
+  show(context, answer->target());
+  return kExitOk;
+}
+
+int run_command(const Context& context, const LeaveArgs& args) {
+  if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
+  if (const int code = require(context, args.incarnation, "--incarnation", "as syzygy status --output json names it"))
+    return code;
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  v1::LeaveRequest request;
+  request.mutable_request()->set_incarnation(args.incarnation);
+  request.mutable_request()->set_sequence(kOperatorSequence);
+  request.set_target(context.settings.target);
+  request.set_reason("taken out by " + actor_of(context.settings) +
+                     (context.settings.reason.empty() ? "" : ": " + context.settings.reason));
+  const auto answer = client->leave(request, bound(context));
+  if (!answer) return fail(context, answer.error());
+  if (!in_a_round(answer->target(), args.incarnation)) {
+    return fail(context, kExitUsage,
+                "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target +
+                    "; syzygy status --target " + context.settings.target + " --output json names those that are");
+  }
+  show(context, answer->target());
+  return kExitOk;
+}
+
+int run_command(const Context& context, const ResolveArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (const int code = require(context, s.reason, "--reason", "looked: the index is built")) return code;
+  if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
+    return fail(context, kExitUsage,
+                "pass --database, so that the target itself can say how the round ended, or --attest-database-gone if "
+                "it no longer exists. Of a command that has none, look how it ended, then: syzygy resolve "
+                "--attest-stopped --as failed (or --as succeeded)");
+  }
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  v1::GetTargetRequest get;
+  get.set_target(s.target);
+  const auto seen = client->get_target(get, bound(context));
+  if (!seen) return fail(context, seen.error());
+  const v1::Round* round = indeterminate(seen->target(), args.round);
+  if (round == nullptr)
+    return fail(context, kExitUsage,
+                "no round of " + s.target + " is INDETERMINATE; see syzygy status --target " + s.target);
+
+  const auto refused = [&](const Error& error) {
+    return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
+  };
+  std::unique_ptr<migration::Target> target;
+  if (!s.database.empty()) {
+    auto opened = migration::open_target(s.database, target_options(context));
+    if (!opened) return refused(opened.error());
+    target = std::move(*opened);
+    if (auto own = is_the_targets(context, *target, seen->target()); !own) return refused(own.error());
+  }
+
+  v1::ResolveRequest begin;
+  *begin.mutable_request() = fresh_request();
+  begin.set_target(s.target);
+  begin.set_round_id(round->id());
+  begin.set_revision(args.revision != 0 ? args.revision : seen->target().revision());
+  begin.set_actor(actor_of(s));
+  begin.set_reason(s.reason);
+  begin.set_phase(v1::ResolveRequest::PHASE_BEGIN);
+  const auto begun = client->resolve(begin, bound(context));
+  if (!begun) return fail(context, begun.error());
+
+  v1::ResolveRequest finish = begin;
+  finish.mutable_request()->set_sequence(begin.request().sequence() + 1);
+  finish.set_phase(v1::ResolveRequest::PHASE_FINISH);
+  finish.set_token(begun->token());
+  finish.set_attest_stopped(args.attest_stopped);
+  finish.set_attest_database_gone(args.attest_database_gone);
+  finish.set_verdict(args.verdict == "succeeded" ? v1::ROUND_STATE_SUCCEEDED
+                     : args.verdict == "failed"  ? v1::ROUND_STATE_FAILED
+                                                 : v1::ROUND_STATE_UNSPECIFIED);
+  if (target != nullptr) {
+    if (auto claimed = claim_and_read(context, *target, round->id(), finish); !claimed) return refused(claimed.error());
+  }
+  const bool attested = args.attest_stopped || args.attest_database_gone;
+  if (!finish.has_found() && (args.verdict.empty() || !attested)) {
+    return fail(context, kExitUsage,
+                "the target does not say how the round ended; look at the database, make sure that processes and "
+                "sessions of the lost run are gone, then: syzygy resolve --attest-stopped --as failed (or, if it did "
+                "all that it should, --as succeeded)");
+  }
+  if (target != nullptr && !finish.has_found()) {
+    // Before the daemon unblocks the target, so that the next applier already sees the decision.
+    const Plan plan = from_proto(TargetName{s.target}, round->plan());
+    const auto written = finish.verdict() == v1::ROUND_STATE_SUCCEEDED
+                             ? record_interrupted(context, *target, plan, finish)
+                             : settle_begun(context, *target, plan, finish);
+    if (!written) return refused(written.error());
+  }
+  const auto answer = client->resolve(finish, bound(context));
+  if (!answer) return fail(context, answer.error());
+  if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
+    context.narrator.say(
+        "each party of the round is told once that it failed; its run after that applies what is pending");
+  }
+  show(context, answer->target());
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,181 @@
+// syzygy status: who is here, who is missing, who applies, which step.
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <cstdio>
+#include <map>
+
+#include "base/shown.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+
+namespace syzygy::cli {
+namespace {
+
+// A daemon answers for a target from its memory, also while its store is away. Its list of targets says whether it is.
+void warn_of_the_store(const Context& context, Client& client) {
+  constexpr Duration kStoreAnswerMax{2'000};
+  v1::ListTargetsRequest request;
+  request.set_prefix(context.settings.target);
+  request.set_page_size(1);
+  const auto listed = client.list_targets(request, Bound{BootClock::now() + kStoreAnswerMax, &context.stop});
+  if (listed ? listed->not_ready().empty() : listed.error().code != ErrorCode::kUnavailable) return;
+  context.narrator.warn("this is what the daemon knew last, and nothing goes on until its store serves again: " +
+                        (listed ? listed->not_ready() : listed.error().message));
+}
+
+int one(const Context& context, Client& client) {
+  v1::GetTargetRequest request;
+  request.set_target(context.settings.target);
+  const auto answer =
+      client.get_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+  if (!answer) return fail(context, answer.error());
+  warn_of_the_store(context, client);
+  fmt::print("{}", context.settings.output == "json" ? to_json(answer->target()) + "\n"
+                                                     : target_report(answer->target(), typed_by(context.settings)));
+  return kExitOk;
+}
+
+// The plain barriers at which somebody waits, or waited a short time ago.
+Result<v1::ListBarriersResponse> barriers(const Context& context, Client& client) {
+  v1::ListBarriersRequest request;
+  request.set_page_size(1'000);
+  v1::ListBarriersResponse everything;
+  for (;;) {
+    const auto page =
+        client.list_barriers(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    if (!page && page.error().code == ErrorCode::kUnimplemented) return everything;  // a daemon of 0.1.0
+    if (!page) return std::unexpected(page.error());
+    everything.mutable_barriers()->MergeFrom(page->barriers());
+    if (page->next_page_token().empty()) return everything;
+    request.set_page_token(page->next_page_token());
+  }
+}
+
+std::string barrier_state(v1::BarrierState state) {
+  return v1::BarrierState_Name(state).substr(std::string_view("BARRIER_STATE_").size());
+}
+
+int all(const Context& context, Client& client) {
+  v1::ListTargetsRequest request;
+  std::size_t shown = 0;
+  v1::ListTargetsResponse everything;
+  for (;;) {
+    const auto page =
+        client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    if (!page) return fail(context, page.error());
+    for (const auto& target : page->targets()) {
+      ++shown;
+      if (context.settings.output == "json") {
+        *everything.add_targets() = target;
+      } else {
+        fmt::print("{:<24} {:<14} {}\n", target.name(),
+                   target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state()), target.text());
+      }
+    }
+    if (page->next_page_token().empty()) break;
+    request.set_page_token(page->next_page_token());
+  }
+  const auto waiting = barriers(context, client);
+  if (!waiting) return fail(context, waiting.error());
+  if (context.settings.output == "json") {
+    boost::json::value out = boost::json::parse(to_json(everything));
+    boost::json::array& listed = out.as_object()["barriers"].emplace_array();
+    for (const auto& barrier : waiting->barriers()) listed.push_back(boost::json::parse(to_json(barrier)));
+    fmt::print("{}\n", boost::json::serialize(out));
+    return kExitOk;
+  }
+  for (const auto& barrier : waiting->barriers()) {
+    fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
+               syzygy::shown(barrier.text()));
+  }
+  if (shown == 0 && waiting->barriers().empty()) {
+    fmt::print("no target is known to the daemon at {} yet\n", client.answered_by());
+  }
+  return kExitOk;
+}
+
+int watch_one(const Context& context, Client& client) {
+  v1::WatchTargetRequest request;
+  request.set_target(context.settings.target);
+  bool first = true;
+  const auto ended = client.watch_target(
+      request,
+      [&](const v1::WatchTargetResponse& change) {
+        if (context.settings.output == "json") {
+          fmt::print("{}\n", to_json(change));
+        } else if (first || change.gap()) {
+          fmt::print("{}", target_report(change.target(), typed_by(context.settings)));
+        } else {
+          for (const auto& event : change.events()) {
+            const std::string line = event_line(event, change.target());
+            if (!line.empty()) fmt::print("{}  {}\n", time_text(event.at()), line);
+          }
+        }
+        first = false;
+        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // nobody watches any more
+      },
+      Bound{BootTime::max(), &context.stop},
+      [&](const Error* lost) {
+        context.narrator.say(lost == nullptr ? "the daemon answers" : "lost the daemon: " + lost->message);
+      });
+  if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
+  return ended ? kExitOk : fail(context, ended.error());
+}
+
+int watch_all(const Context& context, Client& client) {
+  std::map<std::string, std::uint64_t> shown;  // up to which revision
+  const auto show = [&](const v1::TargetSummary& target) {
+    const auto known = shown.find(target.name());
+    if (known != shown.end() && known->second == target.revision()) return;
+    shown[target.name()] = target.revision();
+    if (context.settings.output == "json") {
+      fmt::print("{}\n", to_json(target));
+    } else {
+      fmt::print("{:<24} {:<14} {}\n", target.name(),
+                 target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state()), target.text());
+    }
+  };
+  // The present, as soon as no change can be missed any more; and again after the daemon was lost.
+  const auto show_present = [&] {
+    v1::ListTargetsRequest request;
+    for (;;) {
+      const auto page =
+          client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+      if (!page) return context.narrator.warn("the targets could not be listed: " + page.error().message);
+      for (const auto& target : page->targets()) show(target);
+      if (page->next_page_token().empty()) break;
+      request.set_page_token(page->next_page_token());
+    }
+    if (shown.empty()) context.narrator.say("no target is known to the daemon yet");
+    (void)std::fflush(stdout);
+  };
+  const auto ended = client.watch_targets(
+      v1::WatchTargetsRequest{},
+      [&](const v1::WatchTargetsResponse& change) {
+        show(change.target());
+        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // nobody watches any more
+      },
+      Bound{BootTime::max(), &context.stop},
+      [&](const Error* lost) {
+        if (lost == nullptr) return show_present();
+        context.narrator.say("lost the daemon: " + lost->message);
+      });
+  if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
+  return ended ? kExitOk : fail(context, ended.error());
+}
+
+}  // namespace
+
+int run_command(const Context& context, const StatusArgs& args) {
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  if (args.watch) return context.settings.target.empty() ? watch_all(context, *client) : watch_one(context, *client);
+  return context.settings.target.empty() ? all(context, *client) : one(context, *client);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,81 @@
+// syzygy vote: for a plan that somebody has brought, by a party that cannot apply it; or the party's vote is taken
+// back.
+#include "client/cli/commands/vote.h"
+
+#include <fmt/format.h>
+
+#include <cstdio>
+
+#include "base/name.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/json.h"
+#include "client/cpp/next_move.h"
+
+namespace syzygy::cli {
+namespace {
+
+template <class Names>
+std::string listed(const Names& names) {
+  std::string text;
+  for (int i = 0; i < names.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + legible(names[i]);
+  return text;
+}
+
+}  // namespace
+
+std::string votes_text(const v1::Round& round) {
+  google::protobuf::RepeatedPtrField<std::string> here;
+  for (const v1::Member& member : round.members()) {
+    if (member.standing() == v1::Member::STANDING_COUNTED) *here.Add() = member.party();
+  }
+  const auto needed = round.quorum().parties();
+  std::string text = fmt::format("{} of {}", round.present(), needed);
+  if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " is" : " are") + " through";
+  if (round.present() >= needed && round.missing().empty()) {
+    return text + (round.waits_for().empty() ? "" : "; " + legible(round.waits_for()));
+  }
+  const auto& missing = round.missing().empty() ? round.cause().missing() : round.missing();
+  const auto lacks = needed - std::min(needed, round.present());
+  if (missing.empty() || static_cast<std::uint32_t>(missing.size()) != lacks)
+    return text + fmt::format(", {} {} missing", lacks, lacks == 1 ? "is" : "are");
+  return text + ", " + listed(missing) + (missing.size() == 1 ? " is" : " are") + " missing";
+}
+
+int run_command(const Context& context, const VoteArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (const int code = require(context, s.party, "--party", "dba")) return code;
+  if (args.withdraw != args.plan_hash.empty()) {
+    return fail(
+        context, kExitUsage,
+        "say what to vote for, --plan-hash HASH as syzygy status names it, or --withdraw to take the vote back");
+  }
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  v1::VoteRequest request;
+  *request.mutable_request() = fresh_request();
+  request.set_target(s.target);
+  request.set_party(s.party);
+  request.set_plan_hash(args.plan_hash);
+  if (!args.withdraw) request.mutable_vote_for()->set_seconds(s.vote_for.count() / 1'000);
+  request.set_reason(s.reason);
+  request.set_host(actor_of(s));
+  request.set_withdraw(args.withdraw);
+  const auto answer = client->vote(request, Bound{BootClock::now() + s.connect_timeout, &context.stop});
+  if (!answer) return fail(context, answer.error());
+  if (s.output == "json") {
+    fmt::print("{}\n", to_json(answer->target()));
+    return kExitOk;
+  }
+  const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
+  // Older daemons send a count of the votes, which is printed below from the round itself.
+  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.narrator.say(answer->notice());
+  fmt::print("{}{}\n", args.withdraw ? "the vote of " + legible(s.party) + " is withdrawn" : "voted",
+             round == nullptr ? "" : ", " + votes_text(*round));
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,376 @@
+// syzygy wait: until the migrations that an image needs stand. Asks the daemon, or looks into the database, and changes
+// nothing. Thousands of pods may ask at once: each question waits at the daemon for as long as nothing moves.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <fstream>
+#include <iostream>
+#include <iterator>
+#include <random>
+
+#include "base/name.h"
+#include "client/cli/commands/awaited.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+#include "client/cli/run/migrations.h"
+#include "client/cpp/backoff.h"
+#include "client/cpp/next_move.h"
+#include "db/pacing.h"
+#include "migration/stage/unmatched.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kAskMax{50'000};  // that a question waits at the daemon; half of it at least
+constexpr Duration kApartMin{100};   // between questions while the target moves all the time
+constexpr Duration kApartMax{4'000};
+constexpr Duration kLookApart{30'000};      // between looks into the database while the daemon answers
+constexpr Duration kLookApartAlone{5'000};  // while it does not
+constexpr Duration kQuiet{10'000};          // that a round stands still before the reason is told
+constexpr std::size_t kStepsBytesMax = 8 << 20;
+constexpr std::uint64_t kEventsBack = 5'000;  // that are read for an older run: some dozens of releases
+
+double chance_of_wait() {
+  static std::mt19937_64 random{std::random_device{}()};
+  return std::uniform_real_distribution<double>(0, 1)(random);
+}
+
+std::string steps_text(const std::vector<std::string>& steps) {
+  std::string text = legible(steps.front());
+  if (steps.size() == 2) text += " and " + legible(steps.back());
+  if (steps.size() > 2) text += fmt::format(" and {} more, up to {}", steps.size() - 1, legible(steps.back()));
+  return text;
+}
+
+std::string stand_text(const Lack& lack, bool waited) {
+  std::string text = waited ? "the migrations stand" : "nothing to wait for: the migrations stand";
+  if (lack.newer.empty()) return text;
+  return text + "; the database is newer than this image: it has " + legible(lack.newer) +
+         ", which this image does not know";
+}
+
+// The history, read-only. What it says is the truth, also where no daemon answers.
+class HistoryReader {
+ public:
+  HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request)
+      : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
+    request_.allow_out_of_order = true;
+  }
+
+  Result<Lack> look() {
+    if (target_ == nullptr) {
+      auto opened = migration::open_target(context_.settings.database, options_);
+      if (!opened) return std::unexpected(opened.error());
+      target_ = std::move(*opened);
+    }
+    const auto snapshot = target_->snapshot();
+    if (!snapshot) return std::unexpected(snapshot.error());
+    if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
+      return std::unexpected(*refusal);
+    if (auto refusal = migration::refuses_unadopted(*snapshot, migration::known_steps(directory_)))
+      return std::unexpected(*refusal);
+    PlanRequest request = request_;
+    request.beginning = snapshot->beginning;
+    const auto plan = make_plan(directory_, migration::applied_steps(*snapshot), request);
+    if (!plan) return std::unexpected(plan.error());
+    return lack_of(*plan);
+  }
+
+ private:
+  const Context& context_;
+  const std::vector<Migration>& directory_;
+  PlanRequest request_;
+  const migration::TargetOptions options_;
+  std::unique_ptr<migration::Target> target_;
+};
+
+class StepsWait {
+ public:
+  StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited, HistoryReader* reader)
+      : context_(context),
+        args_(args),
+        awaited_(awaited),
+        reader_(reader),
+        until_(plus(BootClock::now(), context.settings.timeout)) {}
+
+  int run() {
+    if (const auto over = look()) return *over;
+    int code = 0;
+    const auto client = open_client(context_, code);
+    if (client == nullptr) return code;
+    while (true) {
+      if (BootClock::now() >= until_) return give_up();
+      if (const auto over = ask(*client)) return *over;
+      context_.narrator.tick();
+      say_cause();
+      if (reader_ != nullptr && BootClock::now() >= look_at_) {
+        if (const auto over = look()) return *over;
+      }
+    }
+  }
+
+ private:
+  // Into the database, if one was named. An exit code: it is over.
+  std::optional<int> look() {
+    if (reader_ == nullptr) return std::nullopt;
+    auto found = reader_->look();
+    look_at_ = plus(BootClock::now(), jittered(unreachable_ ? kLookApartAlone : kLookApart));
+    if (found) {
+      blind_ = false;
+      if (found->steps.empty()) return done(*found);
+      if (!seen_) context_.narrator.now("waits for " + steps_text(found->steps));
+      waited_ = true;
+      lack_ = std::move(*found);
+      return std::nullopt;
+    }
+    if (const int code = plan_exit_code(found.error()); code != kExitDatabase) {
+      return fail(context_, code, found.error().message);
+    }
+    if (!std::exchange(blind_, true))
+      context_.narrator.warn("the database cannot be asked, so the daemon is: " + found.error().message);
+    return std::nullopt;
+  }
+
+  std::optional<int> ask(Client& client) {
+    v1::GetTargetRequest request;
+    request.set_target(context_.settings.target);
+    const BootTime now = BootClock::now();
+    Duration wait{0};
+    if (seen_) {
+      wait = std::min(jittered(cause_.text() == cause_told_ ? kAskMax : 2 * kQuiet), until_ - now);
+      if (reader_ != nullptr) wait = std::min(wait, std::max(look_at_ - now, Duration{1}));
+      request.set_after_revision(seen_->revision());
+      request.set_epoch(seen_->epoch());
+      request.mutable_wait()->set_seconds(wait.count() / 1'000);
+      request.mutable_wait()->set_nanos(static_cast<std::int32_t>(wait.count() % 1'000 * 1'000'000));
+    }
+    // Where there is a database to ask, a daemon that is silent keeps nobody waiting.
+    const Duration patience = reader_ != nullptr ? kLookApartAlone : 2 * kAskMax;
+    const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + patience)), &context_.stop});
+    if (context_.stop.signal() != 0) return kExitSignalBase + context_.stop.signal();
+    if (!answer) return refused(answer.error());
+    if (std::exchange(unreachable_, false)) context_.narrator.say("the daemon answers");
+    answered_ = true;
+    nobody_came_ = false;
+    const bool moved = !seen_ || seen_->revision() != answer->target().revision();
+    seen_ = answer->target();
+    if (const auto over = judge(client)) return over;
+    if (!moved) {
+      apart_ = Backoff{kApartMin, kApartMax};
+    } else {
+      rest(apart_.pause(chance_of_wait()));
+    }
+    return std::nullopt;
+  }
+
+  std::optional<int> refused(const Error& error) {
+    if (error.reason == "TARGET_UNKNOWN") {
+      answered_ = true;
+      nobody_came_ = waited_ = true;
+      context_.narrator.now("waits for the first syzygy migrate of " + context_.settings.target +
+                            ": nobody has come to the daemon with that target yet");
+      rest(apart_.pause(chance_of_wait()));
+      return std::nullopt;
+    }
+    if (!may_heal(error)) return fail(context_, error);
+    if (reader_ == nullptr && !answered_) return fail(context_, error);
+    if (BootClock::now() >= until_) return std::nullopt;
+    if (!std::exchange(unreachable_, true)) {
+      context_.narrator.warn("the daemon does not answer (" + error.message + ")" +
+                             (reader_ != nullptr ? "; looking into the database" : "; trying again"));
+      look_at_ = std::min(look_at_, plus(BootClock::now(), jittered(kLookApartAlone)));
+    }
+    rest(apart_.pause(chance_of_wait(), error.retry_after));
+    return std::nullopt;
+  }
+
+  // What the target's newest events tell, once.
+  void look_back(Client& client) {
+    looked_back_ = true;
+    v1::ListEventsRequest request;
+    request.set_target(context_.settings.target);
+    request.set_page_size(1'000);
+    const std::uint64_t newest = seen_->revision();
+    request.set_after_revision(newest > kEventsBack ? newest - kEventsBack : 0);
+    while (request.after_revision() < newest) {
+      const auto page = client.list_events(
+          request, Bound{std::min(until_, plus(BootClock::now(), context_.settings.connect_timeout)), &context_.stop});
+      if (!page) looked_back_ = !may_heal(page.error());
+      if (!page || page->events().empty()) return;
+      if (const v1::Event& first = page->events(0); oldest_.empty() && first.revision() > 1)
+        oldest_ = time_text(first.at());
+      for (const v1::Event& event : page->events()) awaited_.learn(event);
+      request.set_after_revision(page->events().rbegin()->revision());
+    }
+  }
+
+  // What the daemon knows.
+  std::optional<int> judge(Client& client) {
+    auto lack = awaited_.lacks(*seen_);
+    if (lack && !lack->steps.empty() && awaited_.learns() && !looked_back_ && bringing(*seen_, *lack) == nullptr) {
+      look_back(client);
+      lack = awaited_.lacks(*seen_);
+    }
+    if (!lack) return fail(context_, plan_exit_code(lack.error()), lack.error().message);
+    if (!lack->unknown && lack->steps.empty()) {
+      if (reader_ == nullptr || blind_) return done(*lack);
+      // The database has the last word: a standby may lag behind.
+      if (const auto over = look()) return over;
+      if (blind_) return done(*lack);
+      context_.narrator.now("applied, as the daemon knows; waits for " + steps_text(lack_.steps) + " in the database");
+      rest(apart_.pause(chance_of_wait()));
+      return std::nullopt;
+    }
+    waited_ = true;
+    if (!lack->unknown) lack_ = std::move(*lack);
+    const v1::Round* round = bringing(*seen_, lack_);
+    if (round == nullptr) {
+      cause_ = {};
+      context_.narrator.now(lack->unknown && lack_.steps.empty()
+                                ? "the daemon does not know what stands in the database: waits for the next syzygy "
+                                  "migrate"
+                                : "waits for " + steps_text(lack_.steps) + ", which nobody applies yet");
+      return std::nullopt;
+    }
+    const bool failed = round->state() == v1::ROUND_STATE_FAILED;
+    if (failed && args_.on_failure == "fail") return fail(context_, kExitFailed, outcome_text(*round));
+    context_.narrator.now("waits for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
+                          (failed ? "; waits for the next attempt" : ""));
+    if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
+      cause_ = round->cause();
+      cause_since_ = BootClock::now();
+    }
+    return std::nullopt;
+  }
+
+  // Once the round has stood still for a while: why.
+  void say_cause() {
+    const bool stands = cause_.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause_.attention() == v1::ATTENTION_WAITS;
+    if (!stands || cause_.text().empty() || cause_.text() == cause_told_) return;
+    if (BootClock::now() - cause_since_ < kQuiet) return;
+    cause_told_ = cause_.text();
+    context_.narrator.say(cause_text(cause_, typed_by(context_.settings)));
+  }
+
+  int done(const Lack& lack) const {
+    context_.narrator.now("");
+    context_.narrator.say(stand_text(lack, waited_));
+    return kExitOk;
+  }
+
+  int give_up() const {
+    context_.narrator.now("");
+    std::string text = "gave up after " + duration_text(context_.settings.timeout) + " (--timeout)";
+    if (unreachable_) return fail(context_, kExitDaemon, text + "; the daemon does not answer");
+    const v1::Round* round = seen_ ? bringing(*seen_, lack_) : nullptr;
+    if (round != nullptr) {
+      const int code = round->state() == v1::ROUND_STATE_FAILED ? static_cast<int>(kExitFailed)
+                       : round->state() == v1::ROUND_STATE_INDETERMINATE
+                           ? static_cast<int>(kExitIndeterminate)
+                           : exit_code(waits_for(&*seen_, RoundId{round->id()}));
+      return fail(context_, code, text + ": " + round_line(*seen_, *round));
+    }
+    if (seen_ && lack_.steps.empty()) {
+      return fail(
+          context_, kExitNoQuorum,
+          text + ": the daemon does not know what stands in the database: nobody has told it, or it is older than " +
+              "this syzygy; with --database this command looks itself");
+    }
+    if (nobody_came_ || lack_.steps.empty())
+      return fail(context_, kExitNoQuorum, text + ": no syzygy migrate came to " + context_.settings.target);
+    return fail(context_, kExitNoQuorum,
+                text + ": " + steps_text(lack_.steps) + (lack_.steps.size() == 1 ? " does" : " do") +
+                    " not stand, and nobody applies " + (lack_.steps.size() == 1 ? "it" : "them") +
+                    (oldest_.empty() ? "" : "; whether it ran before " + oldest_ + " the daemon does not know") +
+                    ". Run this release's syzygy migrate, or look why it has not come");
+  }
+
+  void rest(Duration pause) const {
+    static_cast<void>(
+        migration::pause(std::min(pause, std::max(until_ - BootClock::now(), Duration{1})), context_.quit));
+  }
+  static Duration jittered(Duration most) {
+    return most / 2 + Duration(static_cast<Duration::rep>(static_cast<double>(most.count()) / 2 * chance_of_wait()));
+  }
+
+  const Context& context_;
+  const WaitArgs& args_;
+  Awaited& awaited_;
+  HistoryReader* const reader_;
+  const BootTime until_;
+  std::optional<v1::Target> seen_;
+  Lack lack_;
+  BootTime look_at_{};
+  Backoff apart_{kApartMin, kApartMax};
+  bool answered_ = false;
+  bool unreachable_ = false;
+  bool nobody_came_ = false;
+  bool waited_ = false;
+  bool blind_ = false;  // the database could not be read last
+  bool looked_back_ = false;
+  std::string oldest_;  // when the first event was that could be read; empty: they are all there
+  v1::Cause cause_;
+  BootTime cause_since_{};
+  std::string cause_told_;
+};
+
+Result<std::string> text_of(const std::string& file) {
+  std::string text;
+  const auto take = [&](std::istream& in) {
+    text.assign(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
+    return !in.bad();
+  };
+  std::ifstream in;
+  if (file != "-") in.open(file, std::ios::binary);
+  if (file != "-" ? !in || !take(in) : !take(std::cin)) {
+    return failure(ErrorCode::kInvalidArgument, "STEPS_FILE", "--steps-file " + legible(file) + " cannot be read");
+  }
+  if (text.size() > kStepsBytesMax) {
+    return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
+                   "--steps-file " + legible(file) + " is larger than 8 MiB: it cannot be the right file");
+  }
+  return text;
+}
+
+}  // namespace
+
+int run_command(const Context& context, const WaitArgs& args) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (s.pre_deploy && s.post_deploy) {
+    return fail(context, kExitUsage,
+                "--pre-deploy and --post-deploy exclude each other; leave both out to wait for all");
+  }
+  const PlanRequest request = plan_request(s);
+  if (!args.plan_hash.empty()) {
+    const auto awaited = awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
+    return StepsWait(context, args, *awaited, nullptr).run();
+  }
+  if (!args.steps_file.empty()) {
+    const auto text = text_of(args.steps_file);
+    if (!text) return fail(context, text.error());
+    auto steps = steps_in(*text);
+    if (!steps) return fail(context, steps.error());
+    if (steps->empty()) {
+      context.narrator.say("nothing to wait for: no migration is pending");
+      return kExitOk;
+    }
+    const auto awaited = awaited_of(std::move(*steps));
+    return StepsWait(context, args, *awaited, nullptr).run();
+  }
+  if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
+  std::vector<std::string> notes;
+  const auto directory = read_directory(s.dir, source_options(s, &notes));
+  for (const std::string& note : notes) context.narrator.say(note);
+  if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
+  for (const std::string& why : unmatched(s.stages, *directory)) context.narrator.warn(why);
+  const auto awaited = awaited_of(*directory, request);
+  if (s.database.empty()) return StepsWait(context, args, *awaited, nullptr).run();
+  HistoryReader reader(context, *directory, request);
+  return StepsWait(context, args, *awaited, &reader).run();
+}
+
+}  // namespace syzygy::cli

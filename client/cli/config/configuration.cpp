@@ -1,0 +1,240 @@
+#include "client/cli/config/configuration.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+namespace syzygy::cli {
+namespace {
+
+std::optional<Stage> stage_of(const toml::node& value) {
+  const auto* text = value.as_string();
+  if (text == nullptr) return std::nullopt;
+  if (text->get() == "pre_deploy") return Stage::kPreDeploy;
+  if (text->get() == "post_deploy") return Stage::kPostDeploy;
+  return std::nullopt;
+}
+
+// [stages.group.NAME]: files, and the stage that they have, or fall back to.
+std::string read_stage_group(const std::string& name, const toml::node& node, StageGroup& group) {
+  const std::string where = "[stages.group." + name + "]";
+  const toml::table* table = node.as_table();
+  if (table == nullptr) return where + " in syzygy.toml is not a table";
+  group.name = name;
+  for (const auto& [key_node, value] : *table) {
+    const std::string key(key_node.str());
+    if (key == "files") {
+      const toml::array* patterns = value.as_array();
+      for (std::size_t i = 0; patterns != nullptr && i < patterns->size(); ++i) {
+        const auto* pattern = patterns->get(i)->as_string();
+        if (pattern != nullptr && !pattern->get().empty()) group.files.push_back(pattern->get());
+      }
+      if (patterns == nullptr || group.files.size() != patterns->size()) {
+        return where + " files in syzygy.toml must be a list of patterns, such as [\"vendor/*\", \"*_river_*.sql\"]";
+      }
+    } else if (key == "override" || key == "fallback") {
+      const auto stage = stage_of(value);
+      if (!stage) return where + " " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
+      (key == "override" ? group.override_all : group.fallback_all) = stage;
+    } else {
+      return where + " " + key + " in syzygy.toml is not known; there are files, fallback, override";
+    }
+  }
+  if (group.files.empty()) return where + " in syzygy.toml names no files: files = [\"vendor/*\"]";
+  if (!group.override_all && !group.fallback_all) {
+    return where + " in syzygy.toml gives no stage: fallback = \"pre_deploy\" (or override)";
+  }
+  return {};
+}
+
+// [stages] of syzygy.toml: new_constraint, [stages.override], [stages.fallback] and [stages.group.NAME].
+std::string read_stages(const toml::table& file, StageRules& rules) {
+  const toml::node* node = file.get("stages");
+  if (node == nullptr) return {};
+  const toml::table* stages = node->as_table();
+  if (stages == nullptr) return "[stages] in syzygy.toml is not a table";
+  const auto wrong = [](const std::string& key) {
+    return "[stages] " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
+  };
+  for (const auto& [key_node, value] : *stages) {
+    const std::string key(key_node.str());
+    if (key == "new_constraint") {
+      const auto stage = stage_of(value);
+      if (!stage) return wrong(key);
+      rules.new_constraint = *stage;
+    } else if (key == "override" || key == "fallback") {
+      const toml::table* table = value.as_table();
+      if (table == nullptr) return "[stages." + key + "] in syzygy.toml is not a table";
+      for (const auto& [id, text] : *table) {
+        if (id.str() == "stages_after") {
+          return "stages_after belongs into the first line of syzygy.toml, and stands below [stages." + key + "]";
+        }
+        const auto stage = stage_of(text);
+        if (!stage) return wrong(key + "." + std::string(id.str()));
+        if (id.str() == "*") {
+          (key == "override" ? rules.override_all : rules.fallback_all) = stage;
+        } else {
+          (key == "override" ? rules.overrides : rules.fallbacks)[std::string(id.str())] = *stage;
+        }
+      }
+    } else if (key == "group") {
+      const toml::table* groups = value.as_table();
+      if (groups == nullptr) return "[stages] group in syzygy.toml is not a table; write [stages.group.NAME]";
+      for (const auto& [name, group] : *groups) {
+        if (std::string why = read_stage_group(std::string(name.str()), group, rules.groups.emplace_back());
+            !why.empty()) {
+          return why;
+        }
+      }
+    } else {
+      return "[stages] " + key + " in syzygy.toml is not known; there are override, fallback, group, new_constraint";
+    }
+  }
+  return {};
+}
+
+// `exclude` at the top of syzygy.toml. (Below [lint], and as a flag, it is what syzygy lint is silent about.)
+std::string read_left_out(const toml::table& file, std::vector<std::string>& patterns) {
+  const toml::node* node = file.get("exclude");
+  if (node == nullptr) return {};
+  const toml::array* list = node->as_array();
+  for (std::size_t i = 0; list != nullptr && i < list->size(); ++i) {
+    if (const auto* pattern = list->get(i)->as_string()) patterns.push_back(pattern->get());
+  }
+  if (const auto* one = node->as_string()) {
+    patterns.push_back(one->get());
+  } else if (list == nullptr || patterns.size() != list->size()) {
+    return "exclude in syzygy.toml must be a list of patterns, such as [\"old/*\"]";
+  }
+  return {};
+}
+
+// [lint.severity] of syzygy.toml: rule = "off", "note", "warning" or "error".
+std::string read_severities(const toml::table& file, std::vector<std::pair<std::string, std::string>>& severities) {
+  const toml::node* node = file["lint"]["severity"].node();
+  if (node == nullptr) return {};
+  const toml::table* table = node->as_table();
+  if (table == nullptr) return "[lint.severity] in syzygy.toml is not a table";
+  for (const auto& [rule, level] : *table) {
+    const auto* text = level.as_string();
+    if (text == nullptr) return "[lint.severity] " + std::string(rule.str()) + " in syzygy.toml must be a text";
+    severities.emplace_back(rule.str(), text->get());
+  }
+  return {};
+}
+
+// lock-timeout, as the flag and the daemon's file have it, is lock_timeout.
+void spell_keys(toml::table& table) {
+  std::vector<std::string> others;
+  for (const auto& [key, value] : table) {
+    if (key.str().find('-') != std::string_view::npos) others.emplace_back(key.str());
+  }
+  for (const std::string& key : others) {
+    std::string ours = key;
+    std::ranges::replace(ours, '-', '_');
+    if (!table.contains(ours)) {
+      table.insert(ours, *table.get(key));
+      table.erase(key);
+    }
+  }
+}
+
+const toml::node* find(const toml::table& file, const std::string& command, const std::string& key) {
+  if (const toml::table* section = file[command].as_table()) {
+    if (const toml::node* node = section->get(key)) return node;
+  }
+  const toml::node* node = file.get(key);
+  return node != nullptr && node->is_table() ? nullptr : node;  // [plan] is a command's section, not --plan
+}
+
+std::vector<std::string> text_of(const toml::node& node) {
+  if (const auto* text = node.as_string()) return {text->get()};
+  if (const auto* number = node.as_integer()) return {std::to_string(number->get())};
+  if (const auto* yes = node.as_boolean()) return {yes->get() ? "true" : "false"};
+  std::vector<std::string> values;
+  if (const auto* list = node.as_array()) {
+    for (const auto& element : *list) {
+      const auto* text = element.as_string();
+      if (text == nullptr) return {};
+      values.push_back(text->get());
+    }
+  }
+  return values;
+}
+
+}  // namespace
+
+Configuration read_configuration(const std::string& path, bool must_exist) {
+  Configuration file;
+  std::error_code ignored;
+  if (!std::filesystem::exists(path, ignored)) {
+    if (must_exist) file.wrong = "the configuration file " + path + " does not exist";
+    return file;
+  }
+  constexpr std::size_t kBytesMax = 1 << 20;
+  std::ifstream in(path, std::ios::binary);
+  std::string text(kBytesMax + 1, '\0');
+  in.read(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (text.empty() && (std::filesystem::is_directory(path, ignored) || !in.is_open())) {
+    file.wrong = "the configuration file " + path +
+                 " cannot be read: " + (in.is_open() ? "it is a directory" : "this user may not read it");
+    return file;
+  }
+  if (text.size() > kBytesMax) {
+    file.wrong = "the configuration file " + path + " is larger than 1 MiB: it cannot be the right file";
+    return file;
+  }
+  try {
+    file.table = toml::parse(text, path);
+    spell_keys(file.table);
+    for (auto&& [key, value] : file.table) {
+      if (value.is_table() && key.str() != "stages") spell_keys(*value.as_table());
+    }
+  } catch (const toml::parse_error& error) {
+    std::ostringstream where;
+    where << path << ":" << error.source().begin.line << ":" << error.source().begin.column << ": "
+          << error.description();
+    file.wrong = where.str();
+  } catch (const std::exception& error) {
+    file.wrong = path + " cannot be read: " + error.what();
+  }
+  return file;
+}
+
+std::string unknown_key(const toml::table& file, const std::map<std::string, std::set<std::string>>& keys) {
+  std::set<std::string> all;
+  for (const auto& [command, known] : keys) all.insert(known.begin(), known.end());
+  for (const auto& [node, value] : file) {
+    const std::string key(node.str());
+    if (key == "stages") continue;
+    if (const auto section = keys.find(key); section != keys.end() && value.is_table()) {
+      for (const auto& [inner, unused] : *value.as_table()) {
+        if (key == "lint" && inner.str() == "severity") continue;
+        if (!section->second.contains(std::string(inner.str()))) {
+          return "the key " + std::string(inner.str()) + " under [" + key +
+                 "] in syzygy.toml is not known; see syzygy " + key + " --help";
+        }
+      }
+      continue;
+    }
+    if (!all.contains(key)) return "the key " + key + " in syzygy.toml is not known; see syzygy --help";
+  }
+  return {};
+}
+
+std::string read_tables(const toml::table& file, Settings& settings) {
+  if (std::string wrong = read_stages(file, settings.stages); !wrong.empty()) return wrong;
+  if (std::string wrong = read_left_out(file, settings.left_out); !wrong.empty()) return wrong;
+  return read_severities(file, settings.lint_severities);
+}
+
+std::optional<std::vector<std::string>> configured(const toml::table& file, const std::string& command,
+                                                   const std::string& key) {
+  const toml::node* node = find(file, command, key);
+  if (node == nullptr || (key == "severity" && node->is_table())) return std::nullopt;  // [lint.severity]
+  return text_of(*node);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,98 @@
+// flags.h - the flags of the commands: each is also a variable of the environment and a key of syzygy.toml.
+//
+// The commands are declared by family: declare_runs(), declare_operators(), declare_files(). What several of them take
+// stands here once, as add_...().
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/config/arguments.h"
+#include "client/cli/config/settings.h"
+
+namespace syzygy::cli {
+
+// The flags of one command, each known by its key too.
+class Flags {
+ public:
+  // What syzygy.toml says of a key: nothing, or values as they would be typed; none where it is no such value.
+  using Configured = std::function<std::optional<std::vector<std::string>>(const std::string& key)>;
+
+  explicit Flags(CLI::App* app) : app_(app) {}
+
+  CLI::Option* text(const std::string& flag, std::string& value, const std::string& help);
+  CLI::Option* one_of(const std::string& flag, std::string& value, const std::string& help,
+                      const std::set<std::string>& values);
+  template <class N>
+  CLI::Option* number(const std::string& flag, N& value, const std::string& help) {
+    return keep(flag, app_->add_option(flag, value, help)->type_name("N"));
+  }
+  CLI::Option* yes(const std::string& flag, bool& value, const std::string& help);
+  CLI::Option* list(const std::string& flag, std::vector<std::string>& values, const std::string& help);
+  // May be given several times, each with one value that is taken as it is.
+  CLI::Option* each(const std::string& flag, std::vector<std::string>& values, const std::string& help);
+  CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help);
+
+  // Only on the command line, for a flag whose variable and key already configure another command.
+  CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
+
+  // Fills what the command line left open. Returns what is wrong, or nothing.
+  std::string fill(const std::function<const char*(const std::string&)>& environment, const Configured& configured);
+
+  // No variable and no key: it says where the keys are.
+  void accept_config(std::string& config) const { app_->add_option("--config", config, "Configuration file"); }
+
+  void keys(std::set<std::string>& into) const;
+
+ private:
+  CLI::Option* keep(const std::string& flag, CLI::Option* option);
+
+  CLI::App* app_;
+  std::vector<std::pair<std::string, CLI::Option*>> options_;
+};
+
+struct Commands {
+  std::map<std::string, Flags> flags;          // by what is typed: "target set"
+  std::map<std::string, Arguments> arguments;  // by its first word
+
+  // Where the parser stores the options of that command. The reference is valid as long as this object.
+  template <class Args>
+  Args& arguments_of(const std::string& command) {
+    return arguments[command].template emplace<Args>();
+  }
+};
+
+std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, const std::string& name,
+                                         const std::string& help);
+
+// `s` outlives the parsing.
+void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...
+void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // status, target, history, ...
+void declare_files(CLI::App& app, Commands& commands, Settings& s);      // lint, explain, plan, split, check
+
+void add_daemon(Flags& flags, Settings& s);
+void add_output(Flags& flags, Settings& s);
+void add_target(Flags& flags, Settings& s);
+void add_party(Flags& flags, Settings& s);
+void add_round(Flags& flags, Settings& s);  // who, with whom, and for how long
+void add_vote(Flags& flags, Settings& s);
+void add_database(Flags& flags, Settings& s);
+void add_replicas(Flags& flags, Settings& s);
+void add_directory(Flags& flags, Settings& s);
+void add_dialect(Flags& flags, Settings& s);
+void add_stages(Flags& flags, Settings& s);
+void add_actor(Flags& flags, Settings& s);
+void add_decision(Flags& flags, Settings& s);  // that a daemon is told: why, by whom, and how to print the answer
+// --pre-deploy and --post-deploy, and what each means to this command.
+void add_deployment(Flags& flags, Settings& s,
+                    const std::string& before = "Only what old code survives: before the deployment",
+                    const std::string& after = "Only what had to wait: after the deployment");
+void add_range(Flags& flags, Settings& s);  // which of the pending migrations, or of the applied ones
+
+}  // namespace syzygy::cli

@@ -1,0 +1,106 @@
+#include "client/cli/output/progress.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/name.h"
+#include "client/cli/output/words.h"
+
+namespace syzygy::cli {
+namespace {
+
+using ProgressKind = migration::Progress::Kind;
+
+v1::StepProgress::Kind kind_of(const migration::Progress& progress) {
+  switch (progress.kind) {
+    case ProgressKind::kLockTimeout:
+    case ProgressKind::kBlocked:
+      return v1::StepProgress::KIND_LOCK_WAIT;
+    case ProgressKind::kWaiting:
+    case ProgressKind::kWorking:
+      return progress.blocker ? v1::StepProgress::KIND_LOCK_WAIT : v1::StepProgress::KIND_RUNNING;
+    case ProgressKind::kNotice:
+    case ProgressKind::kWarning:
+      return v1::StepProgress::KIND_NOTICE;
+    case ProgressKind::kReconnecting:
+      return v1::StepProgress::KIND_RECONNECTING;
+    case ProgressKind::kStatement:
+    case ProgressKind::kTerminated:
+    case ProgressKind::kIndexDropped:
+    case ProgressKind::kGaveWay:
+      break;
+  }
+  return v1::StepProgress::KIND_RUNNING;
+}
+
+void set_duration(Duration duration, google::protobuf::Duration* message) {
+  message->set_seconds(duration.count() / 1'000);
+  message->set_nanos(static_cast<std::int32_t>(duration.count() % 1'000 * 1'000'000));
+}
+
+}  // namespace
+
+std::string whole_name(const PlannedStep& step) {
+  return step.step.id.value + (step.name.empty() ? "" : "_" + step.name);
+}
+
+v1::StepProgress to_proto(const std::string& step, std::size_t index, const migration::Progress& progress) {
+  v1::StepProgress message;
+  message.set_step_id(step);
+  message.set_step_index(static_cast<std::uint32_t>(index));
+  message.set_note(progress.text);
+  message.set_kind(kind_of(progress));
+  if (message.kind() != v1::StepProgress::KIND_LOCK_WAIT) return message;
+  if (progress.blocker) {
+    message.mutable_blocker()->set_pid(progress.blocker->pid);
+    message.mutable_blocker()->set_holder(legible(progress.blocker->session));
+  }
+  message.set_attempt(static_cast<std::uint32_t>(std::max(progress.attempt, 0)));
+  if (progress.retry_in.count() > 0) set_duration(progress.retry_in, message.mutable_retry_in());
+  if (progress.waited.count() > 0) set_duration(progress.waited, message.mutable_waited());
+  return message;
+}
+
+void narrate(Narrator& narrator, const std::string& step, const migration::Progress& progress) {
+  if (progress.kind == ProgressKind::kStatement || progress.kind == ProgressKind::kWorking) return;
+  const std::string line = (step.empty() ? "" : step + ": ") + progress.text;
+  if (progress.kind == ProgressKind::kWarning) {
+    narrator.warn(line);
+  } else {
+    narrator.say(line);
+  }
+}
+
+migration::RunObserver narrating_observer(Narrator& narrator, const Plan& plan) {
+  migration::RunObserver observer;
+  observer.on_progress = [&narrator, &plan](std::size_t index, const migration::Progress& progress) {
+    narrate(narrator, plan.steps[index].id.value, progress);
+  };
+  observer.on_connection_lost = [&narrator, &plan](std::size_t index, const Error& error) {
+    narrator.warn("the connection to the database was lost during " + plan.steps[index].id.value + " (" +
+                  error.message + "); finding out what became of it");
+  };
+  observer.on_applied = [&narrator](const PlannedStep& step, std::optional<Duration> took) {
+    narrator.say(fmt::format("{} {} ({})", step.step.direction == Direction::kUp ? "applied" : "reverted",
+                             whole_name(step), took ? duration_text(*took) : "confirmed after reconnecting"));
+  };
+  return observer;
+}
+
+std::string unstable_text(const std::string& step, const migration::ConnectionUnstable& unstable) {
+  return fmt::format(
+      "the connection was lost {} times during step {}, and each time it was rolled back ({}); see the server's log "
+      "for why it ended, and whether the step itself ends it",
+      unstable.losses, step, unstable.last.message);
+}
+
+std::string partly_applied_text(const std::string& step) {
+  return "step " + step + " runs outside a transaction, and its connection was lost: nobody knows how far it came";
+}
+
+std::string unsettled_text(const std::string& step, const std::string& why) {
+  return "what became of step " + step + " is not known (" + why + "); the next syzygy migrate finds out";
+}
+
+}  // namespace syzygy::cli

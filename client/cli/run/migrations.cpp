@@ -1,0 +1,209 @@
+#include "client/cli/run/migrations.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/url/parse.hpp>
+#include <cstring>
+#include <filesystem>
+
+#include "address/address.h"
+#include "address/postgres.h"
+#include "base/name.h"
+#include "client/cli/output/retyped.h"
+#include "client/cli/output/words.h"
+#include "migration/plan/stage_order.h"
+#include "migration/rules/own_words.h"
+#include "migration/source/files.h"
+#include "migration/source/formats.h"
+#include "migration/stage/unmatched.h"
+
+namespace syzygy::cli {
+
+Dialect dialect_of(const std::string& database_url) {
+  return address::kind_of(database_url) == address::Kind::kSqlite ? Dialect::kSqlite : Dialect::kPostgres;
+}
+
+migration::TargetOptions target_options(const Context& context, Reach reach) {
+  const Settings& settings = context.settings;
+  migration::TargetOptions options;
+  options.application = settings.application;
+  options.target = settings.target;
+  options.rebind_command = rebind_command(settings, "renamed, or a copy");
+  options.lock_timeout = settings.lock_timeout;
+  options.lock_patience = settings.lock_patience;
+  options.yield_after = settings.yield_after;
+  if (settings.lease.count() > 0) options.lease = settings.lease;
+  options.replicas = settings.replicas;
+  options.quit = context.quit;
+  if (reach == Reach::kPatiently) {
+    options.reach_within = settings.connect_timeout;
+    options.on_unreachable = [&context](const std::string& why) {
+      context.narrator.warn(why + " Trying for " + duration_text(context.settings.connect_timeout) +
+                            " in all (--connect-timeout)");
+    };
+  }
+  return options;
+}
+
+Duration database_wait_limit(const Settings& settings) {
+  return settings.lock_patience.count() > 0 ? std::min(settings.timeout, settings.lock_patience) : settings.timeout;
+}
+
+std::optional<Error> bind(migration::Target& target) {
+  auto bound = target.bind();
+  if (bound || bound.error().reason != "TARGET_NAME_DIFFERS") return std::nullopt;
+  return bound.error();
+}
+
+Dialect dialect_of(const Settings& settings) {
+  if (settings.dialect.empty()) return dialect_of(settings.database);
+  return settings.dialect == "sqlite" ? Dialect::kSqlite : Dialect::kPostgres;
+}
+
+PlanRequest plan_request(const Settings& settings) {
+  PlanRequest request;
+  request.target = TargetName{settings.target.empty() ? "unnamed" : settings.target};
+  request.dialect = dialect_of(settings);
+  request.stage = settings.pre_deploy    ? PlanStage::kPreDeploy
+                  : settings.post_deploy ? PlanStage::kPostDeploy
+                                         : PlanStage::kAll;
+  if (!settings.to.empty()) request.to = StepId{settings.to};
+  if (!settings.revert_to.empty()) request.revert_to = StepId{settings.revert_to};
+  request.allow_out_of_order = settings.allow_out_of_order;
+  request.stages = settings.stages;
+  return request;
+}
+
+namespace {
+
+// What `exclude` names is no migration: for every command, and said aloud, since nobody will ever apply it.
+void leave_out(const Settings& settings, SourceOptions& options) {
+  namespace fs = std::filesystem;
+  if (settings.left_out.empty()) return;
+  std::error_code error;
+  std::string named;
+  for (fs::recursive_directory_iterator at(settings.dir, fs::directory_options::skip_permission_denied, error), end;
+       !error && at != end; at.increment(error)) {
+    const std::string path = at->path().string();
+    const auto names_it = [&](const std::string& pattern) { return names_file(pattern, path); };
+    if (std::ranges::none_of(settings.left_out, names_it)) continue;
+    if (options.leave_out.insert(path).second) named += (named.empty() ? "" : ", ") + at->path().filename().string();
+  }
+  if (options.notes != nullptr && !named.empty()) {
+    options.notes->push_back("left out, as exclude in syzygy.toml says: " + named);
+  }
+}
+
+// Where the address says by itself where names without a schema belong.
+std::optional<std::string> schema_in_address(const Settings& settings) {
+  if (address::kind_of(settings.database) != address::Kind::kPostgres) return std::nullopt;
+  const auto read = address::read_postgres(settings.database, {.flag = "--database", .reason = "DATABASE_URL_INVALID"});
+  return read ? read->first_schema() : std::nullopt;
+}
+
+// An address that sets search_path wins over the project's settings.
+ProjectSchemas schemas_for(const Context& context, ProjectSchemas schemas) {
+  const auto in_address = schema_in_address(context.settings);
+  if (!in_address || schemas.first.empty()) return schemas;
+  if (*in_address != schemas.first) {
+    context.narrator.say("the search_path that --database or PGOPTIONS sets is used; the schema " +
+                         printable(schemas.first) + " of Flyway's settings is not put before it");
+  }
+  schemas.first.clear();
+  return schemas;
+}
+
+}  // namespace
+
+SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes) {
+  SourceOptions options;
+  options.dialect = dialect_of(settings);
+  options.format = settings.format;
+  options.notes = notes;
+  for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
+    if (const char* equals = std::strchr(*variable, '='))
+      options.environment.emplace(std::string(*variable, static_cast<std::size_t>(equals - *variable)), equals + 1);
+  }
+  leave_out(settings, options);
+  if (const auto url = boost::urls::parse_uri(settings.database); url && url->has_authority()) {
+    const std::string database = url->segments().empty() ? std::string() : url->segments().front();
+    if (!url->user().empty()) options.placeholders["flyway:user"] = url->user();
+    options.placeholders["flyway:database"] = database.empty() ? url->user() : database;
+  }
+  if (const auto schema = schema_in_address(settings); schema && !schema->empty()) {
+    options.placeholders["flyway:defaultSchema"] = *schema;
+  }
+  for (const std::string& placeholder : settings.placeholders) {
+    const auto equals = placeholder.find('=');
+    options.placeholders[placeholder.substr(0, equals)] =
+        equals == std::string::npos ? std::string() : placeholder.substr(equals + 1);
+  }
+  return options;
+}
+
+Result<Migrations> Migrations::open(const Context& context, Reach reach) {
+  const Settings& settings = context.settings;
+  Migrations migrations;
+  migrations.request_ = plan_request(settings);
+  migrations.request_.quit = context.quit;
+  std::vector<std::string> notes;
+  const SourceOptions source = source_options(settings, &notes);
+  auto listing = list_directory(settings.dir, source);
+  auto directory = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
+  for (const std::string& note : notes) context.narrator.say(note);
+  if (!directory) return std::unexpected(directory.error());
+  migrations.directory_ = std::move(*directory);
+  for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.narrator.warn(why);
+  Project project = project_of(*listing, source);
+  listing = Listing{};  // its texts may be large
+  migrations.format_ = std::move(project.format);
+  migrations.options_ = target_options(context, reach);
+  migrations.options_.schemas = schemas_for(context, std::move(project.schemas));
+  auto target = migration::open_target(settings.database, migrations.options_);
+  if (!target) return std::unexpected(target.error());
+  migrations.target_ = std::move(*target);
+  return migrations;
+}
+
+Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot) const {
+  PlanRequest request = request_;
+  request.beginning = snapshot.beginning;
+  auto plan = make_plan(directory_, migration::applied_steps(snapshot), request);
+  if (!plan) plan.error().message = in_its_words(plan.error().message);
+  return plan;
+}
+
+std::string Migrations::in_its_words(const std::string& message) const { return in_words_of(format_, message); }
+
+Result<Looked> Migrations::look() {
+  auto snapshot = target_->snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  return looked_at(std::move(*snapshot));
+}
+
+Result<Looked> Migrations::look_before_applying() {
+  auto snapshot = target_->snapshot();
+  // Reading comes first because each call costs round trips, and most runs find the tables in place.
+  if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
+    if (auto prepared = target_->prepare(); !prepared) return std::unexpected(prepared.error());
+    snapshot = target_->snapshot();
+  }
+  if (!snapshot) return std::unexpected(snapshot.error());
+  auto looked = looked_at(std::move(*snapshot));
+  if (!looked) return looked;
+  if (auto ordered = check_stage_order(looked->plan); !ordered) return std::unexpected(ordered.error());
+  return looked;
+}
+
+Result<Looked> Migrations::looked_at(migration::Snapshot snapshot) const {
+  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
+    return std::unexpected(*refusal);
+  }
+  if (auto refusal = migration::refuses_unadopted(snapshot, known())) return std::unexpected(*refusal);
+  auto made = plan(snapshot);
+  if (!made) return std::unexpected(made.error());
+  return Looked{std::move(snapshot), std::move(*made)};
+}
+
+}  // namespace syzygy::cli
