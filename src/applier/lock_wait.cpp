@@ -165,7 +165,8 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(Waiti
               .text = "waiting until " + first.table +
                       " can be locked, and nobody waits behind this: " + first.blocker.session + " holds a lock" +
                       (others == 0 ? "" : ", and " + std::to_string(others) + " more do") + time_left(waiting),
-              .blocker = first.blocker});
+              .blocker = first.blocker,
+              .waited = waiting.endured});
       }
     }
     if (!pause(waiting.approach.pause(), stop)) return refused({SqlError::Kind::kCancelled, "stopped", "", 0});
@@ -280,7 +281,9 @@ bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& ste
                             std::to_string(waiting.attempts + 1) + " in " + std::to_string(delay.count()) + " ms" +
                             time_left(waiting),
                     .attempt = waiting.attempts,
-                    .blocker = by});
+                    .blocker = by,
+                    .retry_in = delay,
+                    .waited = waiting.endured});
   }
   waiting.endured += delay;
   return pause(delay, stop);

@@ -79,7 +79,9 @@ class Resolve(ParcelsTest):
     def test_the_step_is_also_recorded_in_the_table_of_another_tool(self) -> None:
         site = self.site(True, m1_parcels="-- migrate:up\n" + PARCELS + "\n-- migrate:down\n")
         with self.connect(site) as connection:
-            connection.execute(PARCELS + "CREATE TABLE schema_migrations (version varchar PRIMARY KEY); INSERT INTO schema_migrations VALUES ('1')")
+            connection.execute(
+                PARCELS + "CREATE TABLE schema_migrations (version varchar PRIMARY KEY); INSERT INTO schema_migrations VALUES ('1')"
+            )
         self.succeeds(syzygy("history", "adopt", "--database", site.database, "--dir", site.dir))
         site.write(m2_cents="-- migrate:up transaction:false\n" + CENTS.splitlines()[-1] + "\n-- migrate:down\n")
         self.assertEqual(site.alone().code, 84)
@@ -125,7 +127,8 @@ class Takeover(ParcelsTest):
         with self.connect(site) as old_applier, old_applier.transaction():
             old_applier.execute("SELECT FROM syzygy.fence FOR UPDATE")
             blocked = site.alone("--timeout", "2s")
-        self.assertEqual(blocked.code, 85, blocked.err)
+        self.assertEqual(blocked.code, 80, blocked.err)
+        self.assertIn("blocked by session", blocked.err)
         self.succeeds(site.alone())
 
     def test_a_break_glass_run_recovers_from_a_lost_connection(self) -> None:
@@ -177,7 +180,9 @@ class LockWaits(ParcelsTest):
 
         def seen(*flags: str) -> str:
             wrapped = ("--", sys.executable, "-c", script, site.database)
-            run = syzygy("exec", *site.common("eu-west", 1), "--plan-hash", "b1", "--again", *flags, *wrapped, env={"SYZYGY_LOCK_TIMEOUT": "9s"})
+            run = syzygy(
+                "exec", *site.common("eu-west", 1), "--plan-hash", "b1", "--again", *flags, *wrapped, env={"SYZYGY_LOCK_TIMEOUT": "9s"}
+            )
             return self.succeeds(run).out.strip()
 
         self.assertEqual(seen("--database", site.database), "0")
