@@ -16,6 +16,7 @@
 #include "migration/sql/like_statements.h"
 #include "migration/sql/newer_syntax.h"
 #include "migration/sql/sqlite_replay.h"
+#include "migration/sql/syntax_error.h"
 #include "migration/stage/told_stage.h"
 #include "migration/stage/transaction.h"
 
@@ -128,8 +129,7 @@ Result<void> check_syntax(const Script& script, const Read& read) {
   for (std::size_t i = 0; i < read.meanings.size(); ++i) {
     const Action& action = read.meanings[i].actions.front();
     const bool for_mysql = action.kind == ActionKind::kUnknown && action.note.starts_with(kForMysql);
-    const bool broken = action.kind == ActionKind::kUnknown && action.new_name.empty() &&
-                        (for_mysql || action.note.starts_with("is not understood by PostgreSQL"));
+    const bool broken = for_mysql || is_syntax_error(action);
     if (!broken || vouches(read.statements[i], "not-understood") || vouches(read.statements[i], "syntax-error"))
       continue;
     const Place place = place_in(read.statements[i], read.meanings[i].stopped_at);

@@ -13,6 +13,7 @@
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/readers.h"
+#include "migration/sql/syntax_error.h"
 
 namespace syzygy {
 namespace postgres {
@@ -137,7 +138,7 @@ Meaning read_nested(std::string_view statement, int depth) {
                                         "files are for run them, once for all clusters, under syzygy exec"));
     } else {
       meaning.actions.push_back(act(ActionKind::kUnknown, {},
-                                    "is not understood by PostgreSQL " PG_MAJORVERSION "'s grammar (" + error.message +
+                                    std::string(kSyntaxErrorNote) + " " PG_MAJORVERSION "'s grammar (" + error.message +
                                         "): mend it, unless it is newer syntax"));
     }
     return meaning;
