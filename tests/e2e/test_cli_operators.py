@@ -177,13 +177,8 @@ class Operators(CliTest):
             "--reason",
             "it had slept enough",
         )
-        # The history says what Syzygy saw. What an operator saw is told to it by adopting.
         plan = syzygy("migrate", "--target", site.target, "--database", site.database, "--dir", site.dir, "--plan")
-        self.assertIn("0002", plan.out)
-        adopted = syzygy(
-            "history", "adopt", "--at", "0002", "--target", site.target, "--database", site.database, "--dir", site.dir, "--actor", "ada"
-        )
-        self.assertEqual(adopted.code, 0, adopted.err)
+        self.assertIn("nothing is pending", plan.out)
         run = site.alone()
         self.assertEqual(run.code, 0, run.err)
         self.assertIn("nothing to do", run.err)
