@@ -53,16 +53,14 @@ std::vector<StepId> GuardedTarget::applied_after(const Step& step) const {
   return applied;
 }
 
-Sql<void> GuardedTarget::write_done(const Context& context, Duration took) {
-  const RunInfo& run = context.run;
-  const Step& step = context.step.step;
+Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool last, Duration took) {
   auto done = db_->reset_session();
   if (done) done = db_->require(ledger_.keeps(kept_->table, kept_->applied.size()));
   if (done) done = ledger_.forget_begun(step.id);
   if (done) done = ledger_.write_history(run, step, took);
   if (done) done = ledger_.write_schema(run.who);
   if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
-  if (done && context.options.last) done = ledger_.write_outcome(run, Outcome::kSucceeded);
+  if (done && last) done = ledger_.write_outcome(run, Outcome::kSucceeded);
   if (const auto kept = kept_table(kept_->table); done && kept) {
     done = keep(*db_, *kept, step, run.directory, applied_after(step), took, run.who);
     if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kOtherHistory};
@@ -76,7 +74,7 @@ ApplyResult GuardedTarget::record_applied(const Context& context, Guard guard, L
   auto ended = in_transaction(
       {context.run, context.step, context.options, context.progress, {}},
       {.points = {"target_history_before_commit", "target_history_after_commit"}, .left = left, .guard = guard},
-      [&](const RunOptions&) { return write_done(context, took); });
+      [&](const RunOptions&) { return write_done(context.run, context.step.step, context.options.last, took); });
   if (ended) return std::move(*ended);
   return Applied{took, context.options.last};
 }

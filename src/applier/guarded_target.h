@@ -71,6 +71,7 @@ class GuardedTarget final : public Target {
                              std::string_view reason) override;
   Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
                                               std::string_view reason) override;
+  Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) override;
   Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override;
   Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
                                                                             std::string_view pgoptions) override;
@@ -190,8 +191,8 @@ class GuardedTarget final : public Target {
   // ---- apply.cpp
   ApplyResult apply_by_kind(const Context& context);
   [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
-  // Resets the session and writes the step's history. Deferred.
-  Sql<void> write_done(const Context& context, Duration took);
+  // Resets the session and writes the step's history. Deferred. REQUIRES: kept_.
+  Sql<void> write_done(const RunInfo& run, const Step& step, bool last, Duration took);
   // The same in a transaction of its own, for a step whose work is committed.
   ApplyResult record_applied(const Context& context, Guard guard, Left left, Duration took);
   Sql<void> make_project_schemas() {

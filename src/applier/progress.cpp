@@ -129,7 +129,7 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
       tell(progress, {.kind = Progress::Kind::kWaiting,
                       .text = words + ": " + state->what +
                               (repeatable && !yields ? " (with --yield-after it would give way, and come again)" : ""),
-                      .blocker = seen.first_behind});
+                      .blocker = seen.ahead});
     } else if (!words.empty() && since(state->told) >= kWorkingEvery) {
       state->told = Steady::now();
       tell(progress, {.kind = Progress::Kind::kWorking, .text = words + ": " + state->what, .blocker = seen.ahead});

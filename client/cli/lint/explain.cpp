@@ -2,14 +2,14 @@
 #include <cstdio>
 
 #include "base/name.h"
-#include "client/cli/commands.h"
-#include "client/cli/exit_codes.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
 #include "migration/rules/page.h"
 
 namespace syzygy::cli {
 
-int run_explain(const Context& context) {
-  const std::string& wanted = context.settings.rule;
+int run_command(const Context& context, const ExplainArgs& args) {
+  const std::string& wanted = args.rule;
   if (wanted.empty()) {
     std::fputs(list_of_rules().c_str(), stdout);
     return kExitOk;

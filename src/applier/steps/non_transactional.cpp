@@ -218,7 +218,9 @@ ApplyResult GuardedTarget::record_failed(const Context& context, Guard guard, co
   // The mark stays as it is, which says that the outcome is unknown.
   if (refused.unfinished) return result_of(refused, step, Left::kNobodyKnows);
   const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
-  const std::string reached = finished == 0 ? "" : reached_statements(step, finished);
+  // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
+  const bool resumable = error.kind == SqlError::Kind::kCancelled && !leaves_unnamed_index(step, finished);
+  const std::string reached = finished == 0 && !resumable ? "" : reached_statements(step, finished);
   const Body mark = [&](const RunOptions&) {
     auto done = db_->reset_session();
     if (done && untouched) return ledger_.forget_begun(step.step.id);

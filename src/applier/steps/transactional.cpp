@@ -81,7 +81,7 @@ ApplyResult GuardedTarget::apply_atomic(const Context& context) {
       done = db_->reset_session();
       if (done) done = db_->send();
     }
-    return done ? write_done(context, since(started)) : done;
+    return done ? write_done(context.run, step.step, context.options.last, since(started)) : done;
   };
   auto ended = in_transaction(context,
                               {.points = {"target_step_before_commit", "target_step_after_commit"},

@@ -1,0 +1,80 @@
+// settings.h - the options that several commands share, as plain values. Those of one command are in arguments.h.
+//
+// For each setting: the flag wins over SYZYGY_<FLAG>, which wins over the key in syzygy.toml (`[command]` before top
+// level), which wins over the default. Nothing here is looked up twice, and nothing is guessed: a party is never a
+// host's name, N is never 1.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/time.h"
+#include "migration/stage/stage.h"
+
+namespace syzygy::cli {
+
+struct Settings {
+  std::string command;     // "migrate"
+  std::string subcommand;  // "set" of "target set"
+
+  // The way to the daemon.
+  std::string daemon = "127.0.0.1:7411";
+  bool tls = false;
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
+  std::string server_name;
+  std::string token_file;
+  bool insecure_token = false;
+  Duration connect_timeout{30'000};
+  std::string output = "text";  // or "json"
+
+  // Who, and with whom.
+  std::string target;
+  std::string party;
+  std::optional<std::uint32_t> quorum;
+  std::vector<std::string> expect;
+  std::string release;
+  Duration timeout{1'800'000};
+  Duration lease{0};
+  bool voter_only = false;
+  std::string on_divergence = "wait";  // or "fail"
+  std::string result_file;
+  bool vote = false;
+  Duration vote_for{std::chrono::hours{24 * 7}};
+  Duration hold{0};
+
+  // The database.
+  std::string database;
+  std::vector<std::string> replicas;  // URLs
+  std::string application = "default";
+  Duration lock_timeout{500};
+  Duration lock_patience{300'000};
+  Duration yield_after{0};
+
+  // The migrations, and which of them to plan.
+  std::string dir;
+  std::vector<std::string> left_out;  // `exclude` at the top of syzygy.toml: no migrations, for any command
+  std::string format;
+  std::vector<std::string> placeholders;  // NAME=VALUE, of Flyway
+  std::string dialect;                    // "postgresql", "sqlite"; empty: by the database's URL
+  bool pre_deploy = false;
+  bool post_deploy = false;
+  std::string to;
+  std::string revert_to;
+  bool allow_out_of_order = false;
+  StageRules stages;
+  std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
+
+  // For the audit log.
+  std::string reason;
+  std::string actor;
+};
+
+// "30s", "500ms", "2h", "1h30m", "45" (seconds). nullopt: not one, or longer than 30 days.
+std::optional<Duration> parse_duration(const std::string& text);
+
+}  // namespace syzygy::cli
