@@ -31,12 +31,10 @@ bool has_word(std::string_view statement, std::string_view word) {
   return false;
 }
 
-void add_changed_tables(const Action& action, std::vector<std::string>& tables) {
-  if ((action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete) && !action.object.name.empty()) {
-    tables.push_back(quoted_name(action.object));
-  }
-  if (action.kind != ActionKind::kOpaque) return;
-  for (const Action& part : action.parts) add_changed_tables(part, tables);
+bool begins_with(const PlannedStep& step, std::size_t index, std::string_view word) {
+  if (index >= step.statements.size()) return false;
+  const auto first = Lexer(Dialect::kPostgres, step.statements[index].text).next_visible();
+  return first && first->is(word);
 }
 
 }  // namespace
@@ -53,6 +51,7 @@ LockRequest lock_request(const PlannedStep& step, std::size_t from, std::size_t 
     std::vector<TableLock> locks = table_locks(step.meanings[i]);
     const bool only = !locks.empty() && has_word(step.statements[i].text, "ONLY");
     for (TableLock& lock : locks) {
+      if (begins_with(step, i, "DO")) lock.certain = {};  // its statements may be conditional
       if (only) lock.certain.partitions = false;
       if (taken.insert(lock).second) request.wanted.push_back({std::move(lock), i, request.settings.size()});
     }
@@ -67,7 +66,7 @@ bool sets_transaction(const PlannedStep& step, std::size_t index) {
 std::size_t prelude_end(const PlannedStep& step) {
   std::size_t end = 0;
   bool needed = false;
-  for (; is_lock(step, end) || (is_setting(step, end) && !has_word(step.statements[end].text, "SELECT")); ++end) {
+  for (; is_lock(step, end) || (is_setting(step, end) && !begins_with(step, end, "SELECT")); ++end) {
     needed = needed || sets_transaction(step, end);
   }
   return needed ? end : 0;
@@ -84,7 +83,7 @@ std::vector<Submitted> prelude_of(const PlannedStep& step) {
 
 bool sets_lock_timeout(const PlannedStep& step, std::size_t index) { return sets(step, index, {"lock_timeout"}); }
 
-bool is_lock(const PlannedStep& step, std::size_t index) { return sets(step, index, {"LOCK"}); }
+bool is_lock(const PlannedStep& step, std::size_t index) { return begins_with(step, index, "LOCK"); }
 
 bool does_work(const PlannedStep& step, std::size_t index) {
   return std::ranges::any_of(actions_of(step, index), [](const Action& action) {
@@ -114,7 +113,10 @@ bool changes_session(const PlannedStep& step) {
 
 std::vector<std::string> changed_tables(const PlannedStep& step, std::size_t index) {
   std::vector<std::string> tables;
-  for (const Action& action : actions_of(step, index)) add_changed_tables(action, tables);
+  for (const Action& action : actions_of(step, index)) {
+    const bool changes = action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
+    if (changes && !action.object.name.empty()) tables.push_back(quoted_name(action.object));
+  }
   return tables;
 }
 

@@ -202,8 +202,8 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
     }
     queries.push_back({ledger_sql(db_, "outcome"), {application_, round.value}});
     if (const Visibility* visibility = db_.visibility()) {
-      queries.push_back({"select a.detail, a.reason, w.schema, w.default_of from (" + last_schema_sql() + ") a, (" +
-                             visibility->working_schema() + ") w",
+      queries.push_back({"select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path) from (" +
+                             last_schema_sql() + ") a, (" + visibility->working_schema() + ") w",
                          {application_}});
     }
   }
@@ -239,7 +239,7 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
 Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
   if (rows.empty()) return std::nullopt;
   const Row& row = rows.front();
-  const OtherSchema other{row[0], row[2]};
+  const OtherSchema other{row[0], row[2], row[3].empty() && !truth(row[4])};
   if (other.recorded == other.current) return std::nullopt;
   if (other.current.empty()) return other;
   if (!row[1].empty() && row[1] == row[3]) return std::nullopt;

@@ -106,7 +106,8 @@ struct ForeignHistory {
 // The history describes another schema than the one in which this session would create objects.
 struct OtherSchema {
   std::string recorded;
-  std::string current;  // "" if no schema on the search path exists
+  std::string current;    // "" if no schema on the search path exists
+  bool excluded = false;  // the connection chose a search path that does not contain `recorded`
 };
 
 inline constexpr std::size_t kRecentMax = 256;

@@ -157,6 +157,12 @@ class Arrows(unittest.TestCase):
         self.assertEqual(["a::B is in x and in y"], defined_twice({"x": one, "y": one}))
         self.assertEqual([], defined_twice({"x": one, "y": hidden}))
 
+    def test_postgresql_catalog_is_read_only_in_its_folder(self) -> None:
+        names = (path.relative_to(ROOT).as_posix() for path in sources())
+        neutral = [name for name in names if folder_of(name) in ("src/applier", "src/history")]
+        self.assertGreater(len(neutral), 20)
+        self.assertEqual([], [name for name in neutral if re.search(r"pg_catalog|libpq|\bctid\b", (ROOT / name).read_text())])
+
     def test_link_lines_say_the_same(self) -> None:
         heart = (ROOT / "src/round/CMakeLists.txt").read_text()
         self.assertEqual(["PUBLIC syzygy_base"], re.findall(r"target_link_libraries\(syzygy_round ([^)]*)\)", heart))

@@ -51,6 +51,7 @@ class NativeRunner : public Runner {
   Result<Arrival> look(const v1::Plan& plan) {
     const auto snapshot = migrations_.target().snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
+    if (auto refusal = migrations_.refuses_other_schema(*snapshot)) return std::unexpected(*refusal);
     const auto missing = migration::first_missing(from_proto(TargetName{context_.settings.target}, plan), *snapshot);
     if (!missing) return Arrival{};
     const auto identity = migrations_.target().identity(*snapshot);

@@ -70,6 +70,9 @@ class HistoryReader {
     if (!snapshot) return std::unexpected(snapshot.error());
     if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
       return std::unexpected(*refusal);
+    // An application may read the schema without having it first on its path.
+    if (snapshot->other_schema && snapshot->other_schema->excluded)
+      return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
     if (auto refusal = migration::refuses_unadopted(*snapshot, migration::known_steps(directory_)))
       return std::unexpected(*refusal);
     PlanRequest request = request_;

@@ -6,7 +6,7 @@ namespace syzygy::cli {
 
 int exit_code(const Error& error) {
   if (error.reason == "QUORUM_MISMATCH" || error.reason == "TARGET_MISMATCH" || error.reason == "NAME_BOUND" ||
-      error.reason == "TARGET_NAME_DIFFERS")
+      error.reason == "TARGET_NAME_DIFFERS" || error.reason == "SCHEMA_DIFFERS")
     return kExitDisagree;
   if (error.reason == "QUORUM_MISSING") return kExitUsage;
   switch (error.code) {

@@ -205,9 +205,7 @@ Result<Looked> Migrations::looked_at(migration::Snapshot snapshot) const {
   if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }
-  if (auto refusal = migration::refuses_other_schema(target_->describe(), options_, snapshot)) {
-    return std::unexpected(*refusal);
-  }
+  if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
   if (auto refusal = migration::refuses_unadopted(snapshot, known())) return std::unexpected(*refusal);
   auto made = plan(snapshot);
   if (!made) return std::unexpected(made.error());

@@ -36,6 +36,9 @@ class Migrations {
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
   Result<Looked> look_before_applying();
+  [[nodiscard]] std::optional<Error> refuses_other_schema(const migration::Snapshot& snapshot) const {
+    return migration::refuses_other_schema(target_->describe(), options_, snapshot);
+  }
   // Waits until each --replica has replayed what the primary has now.
   Result<void> await_replicas(const Context& context);
   [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot) const;

@@ -13,8 +13,10 @@ constexpr const char* kSchemaExists = "exists (select from pg_catalog.pg_namespa
 
 std::string PostgresVisibility::working_schema() const {
   const bool chosen = db_.asks_for("search_path") || !schemas_.first.empty();
-  return fmt::format("select coalesce(pg_catalog.current_schema()::text, '') as schema, {}::text as default_of",
-                     chosen ? "''" : "current_user");
+  return fmt::format(
+      "select coalesce(pg_catalog.current_schema()::text, '') as schema, {}::text as default_of, "
+      "pg_catalog.current_schemas(false)::text[] as path",
+      chosen ? "''" : "current_user");
 }
 
 Sql<bool> PostgresVisibility::has_schema(const std::string& name) {

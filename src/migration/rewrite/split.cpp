@@ -450,7 +450,7 @@ class Splitter {
     for (std::size_t i = up_.first; i < up_.last && !migration_.up.no_transaction; ++i) {
       if (!match_sql(up_.statements[i].text, "SET TRANSACTION ISOLATION LEVEL {level}")) continue;
       return refuse(i, "SPLIT_REFUSED",
-                    "sets the isolation level, which cannot be changed in the transaction that migrate begins. Keep "
+                    "sets the isolation level, which separate files cannot share. Keep "
                     "the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage");
     }
     return {};

@@ -4,7 +4,7 @@ target_link_libraries(migration_target_suite PUBLIC syzygy_options syzygy_applie
 
 syzygy_test(migration_target_test WHOLE LABELS servers
   LINK migration_target_suite
-  SOURCES both_test.cpp compare_test.cpp foreign_test.cpp locks_test.cpp outside_test.cpp postgres_test.cpp sqlite_test.cpp)
+  SOURCES both_test.cpp compare_test.cpp foreign_test.cpp locks_test.cpp one_message_test.cpp outside_test.cpp postgres_test.cpp sqlite_test.cpp)
 
 if(SYZYGY_KILL_POINTS)
   add_executable(kill_client kill_client.cpp)

@@ -1,0 +1,72 @@
+#include "db/postgres/backfill.h"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+#include "migration/rewrite/bridge.h"
+#include "migration/sql/generated/pattern.h"
+
+namespace syzygy::migration {
+
+Sql<TableLayout> read_layout(Connection& db, const std::string& table) {
+  auto rows = db.query(
+      "select coalesce(pg_catalog.max(pg_catalog.pg_relation_size(part)), 0) / "
+      "pg_catalog.current_setting('block_size')::bigint, (select oid from pg_catalog.pg_database where datname = "
+      "pg_catalog.current_database()) || pg_catalog.string_agg(' ' || part::pg_catalog.oid || ':' || "
+      "coalesce(pg_catalog.pg_relation_filenode(part), 0), '' order by part::pg_catalog.oid), "
+      "pg_catalog.current_setting('server_version_num')::int >= 140000, "
+      "pg_catalog.current_setting('block_size')::int / 28 "
+      "from (select $1::pg_catalog.regclass as part "
+      "union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)) parts",
+      {table});
+  if (!rows) return std::unexpected(rows.error());
+  const Row& row = rows->front();
+  return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
+}
+
+Sql<SideEffects> read_side_effects(Connection& db, const Backfill& backfill) {
+  const auto assignment = match_sql(backfill.set, "{column} = {value}");
+  const std::string column = assignment ? assignment->at("column") : backfill.set;
+  auto rows = db.query(
+      R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
+    filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled in ('O', 'A')),
+  pg_catalog.row_security_active($1::pg_catalog.regclass),
+  pg_catalog.min(tgfoid::pg_catalog.regprocedure::text)
+    filter (where tgname ~ '^~?syzygy_' and pg_catalog.strpos(prosrc, 'NEW.' || $2 || ' :=') > 0)
+from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
+where not tgisinternal and tgrelid in
+  (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass)))",
+      {backfill.table, column});
+  if (!rows) return std::unexpected(rows.error());
+  const Row& row = rows->front();
+  SideEffects effects{row[0], row[1] == "t", {}};
+  if (!row[2].empty()) effects.bridge_removal = abandon_advice(backfill.table, column, row[2]);
+  return effects;
+}
+
+std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) {
+  const std::string first = std::to_string(from);
+  if (layout.scans_ranges) {
+    return "ctid >= '(" + first + ",0)'::pg_catalog.tid AND ctid < '(" + std::to_string(end) + ",0)'::pg_catalog.tid";
+  }
+  return "ctid = ANY (ARRAY(SELECT pg_catalog.format('(%s,%s)', page, item)::pg_catalog.tid FROM "
+         "pg_catalog.generate_series(" +
+         first + ", " + std::to_string(end - 1) + ") AS page, pg_catalog.generate_series(1, " + layout.rows_per_page +
+         ") AS item))";
+}
+
+std::string fill_remaining(const Backfill& backfill, int limit) {
+  return fmt::format(
+      "WITH filled AS (UPDATE {0} SET {1} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {2} LIMIT {3})) AND {2} "
+      "RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled",
+      backfill.table, backfill.set, backfill.where, limit);
+}
+
+Sql<std::uint64_t> rows_filled(Connection& db) {
+  const auto rows = db.query("select pg_catalog.current_setting('syzygy.filled')");
+  if (!rows) return std::unexpected(rows.error());
+  return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
+}
+
+}  // namespace syzygy::migration

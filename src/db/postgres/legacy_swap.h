@@ -1,0 +1,15 @@
+// legacy_swap.h - the check that proves a copied column equal to its original, derived from the live catalog.
+#pragma once
+
+#include <cstddef>
+
+#include "db/connection.h"
+#include "migration/sql/generated/legacy_swap.h"
+#include "migration/sql/generated/validation.h"
+
+namespace syzygy::migration {
+
+// `index` is that of the swap's statement, and makes the constraint's name unique.
+Sql<Validation> verification_for(Connection& db, const LegacySwap& swap, std::size_t index);
+
+}  // namespace syzygy::migration
