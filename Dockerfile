@@ -15,7 +15,7 @@ ARG BASE=docker.io/library/debian:trixie-slim
 FROM ${BASE} AS build
 WORKDIR /src
 COPY dev packages.txt ./
-RUN ./dev install build run package && rm -rf /var/lib/apt/lists/*
+RUN ./dev install build run package image && rm -rf /var/lib/apt/lists/*
 COPY . .
 ARG SOURCE_DATE_EPOCH=0
 # The commit that the programs name beside their version: --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)"
@@ -34,6 +34,9 @@ RUN groupadd --system --gid 7410 syzygy \
  && rm -f /etc/*-
 # What `syzygy lint --since` and `syzygy check --base` ask of git is in this one file; Debian's package would bring Perl.
 COPY --from=build /usr/bin/git /usr/bin/
+# The Helm chart's CronJob checks the rollout with kubectl before it votes.
+COPY --from=build /usr/bin/kubectl /usr/bin/
+COPY --from=build /usr/share/doc/kube*/copyright /usr/share/doc/kubectl/
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /src/dist/image/both /usr/local/
 USER 7410:7410

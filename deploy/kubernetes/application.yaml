@@ -1,10 +1,47 @@
-# An application that is released to one cluster after another, without helm: what `helm template orders deploy/helm/example` makes. Between
-# clusters only SYZYGY_PARTY differs; from release to release the images and the names of Job and CronJob.
+# The output of `helm template orders deploy/helm/example`, for use without Helm. See docs/kubernetes.md.
 #
-# The Job migrates what old code survives; the pods wait for that, whichever is applied first, and report which release they run. The CronJob
-# says that this cluster is through; the last cluster's runs the rest once no old code is left. docs/regions.md tells the whole way.
+# For each cluster, change SYZYGY_PARTY. For each release, change the application's image (also in ROLLOUT_IMAGE), SYZYGY_RELEASE and the
+# Job's name. Keep the CronJob's name.
 ---
-# Source: orders/templates/orders.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: orders-after-3d26d78a47
+  labels:
+    app.kubernetes.io/name: syzygy-migrate
+    app.kubernetes.io/instance: "orders"
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: orders-after-3d26d78a47
+  labels:
+    app.kubernetes.io/name: syzygy-migrate
+    app.kubernetes.io/instance: "orders"
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: orders-after-3d26d78a47
+  labels:
+    app.kubernetes.io/name: syzygy-migrate
+    app.kubernetes.io/instance: "orders"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: orders-after-3d26d78a47
+subjects:
+  - kind: ServiceAccount
+    name: orders-after-3d26d78a47
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,7 +51,7 @@ metadata:
     app.kubernetes.io/instance: orders
 spec:
   replicas: 3
-  # Longer than syzygy.wait.timeout, or the rollout is called failed while it still waits for its migrations.
+  # Longer than syzygy.wait.timeout, so that the rollout does not fail while it waits for its migrations.
   progressDeadlineSeconds: 2400
   selector:
     matchLabels:
@@ -28,16 +65,45 @@ spec:
     spec:
       automountServiceAccountToken: false
       securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
         fsGroup: 7410
+        seccompProfile:
+          type: RuntimeDefault
       initContainers:
         
         - name: syzygy-migrations
           image: "registry.example.com/orders:1.42.0"
           command:
-            - cp
-            - -r
-            - "/app/migrations/."
-            - /syzygy/migrations
+            - sh
+            - -c
+            - |
+              set -eu
+              cp -r "$1/." /syzygy/migrations
+              migrations=$(cd "$1" && pwd)
+              copy_nearest() {
+                directory=$PWD next=$migrations
+                while :; do
+                  found=
+                  for name in "$@"; do
+                    [ -f "$directory/$name" ] || continue
+                    echo "using $directory/$name"
+                    cp -f "$directory/$name" /syzygy/config/
+                    found=1
+                  done
+                  [ -z "$found" ] && [ -n "$directory" ] || return 0
+                  directory=$next next=${next%/*}
+                done
+              }
+              copy_nearest syzygy.toml
+              copy_nearest flyway.conf flyway.toml flyway.user.toml
+              copy_nearest tern.conf
+            - copy
+            - "/app/migrations"
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -52,15 +118,21 @@ spec:
           volumeMounts:
             - name: syzygy-migrations
               mountPath: /syzygy/migrations
+            - name: syzygy-config
+              mountPath: /syzygy/config
         - name: syzygy-wait
           image: "registry.example.com/syzygy:0.1.0"
           imagePullPolicy: IfNotPresent
+          workingDir: /syzygy/config
           command:
             - syzygy
             - wait
             - --pre-deploy
-            - --dir=/syzygy/migrations
+            - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
+            # Overrides a development database in syzygy.toml.
+            - --database
+            - ""
           env:
             - name: SYZYGY_DAEMON
               value: "syzygyd.syzygy.svc:7411"
@@ -91,13 +163,15 @@ spec:
               type: RuntimeDefault
           volumeMounts:
             - name: syzygy-migrations
-              mountPath: /syzygy/migrations
+              mountPath: "/syzygy/image/app/migrations"
               readOnly: true
-            
+            - name: syzygy-config
+              mountPath: /syzygy/config
+              readOnly: true
             - name: syzygy-client
               mountPath: /run/secrets/syzygy
               readOnly: true
-        # The last one: it starts right before the application, and is stopped after it.
+        # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
           image: "registry.example.com/syzygy:0.1.0"
           imagePullPolicy: IfNotPresent
@@ -121,7 +195,7 @@ spec:
               value: /run/secrets/syzygy/ca.crt
             - name: SYZYGY_TOKEN_FILE
               value: /run/secrets/syzygy/token
-          # The application starts when this succeeds: not while a migration is applied that it does not survive.
+          # Delays the application while an incompatible migration is running.
           startupProbe:
             exec:
               command:
@@ -148,7 +222,6 @@ spec:
           volumeMounts:
             - name: syzygy-run
               mountPath: /run/syzygy
-            
             - name: syzygy-client
               mountPath: /run/secrets/syzygy
               readOnly: true
@@ -162,33 +235,41 @@ spec:
             httpGet:
               path: /healthz
               port: http
+          resources:
+            requests:
+              cpu: 100m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
       volumes:
+        - name: syzygy-run
+          emptyDir: {}
         - name: syzygy-migrations
           emptyDir: {}
-        - name: syzygy-run
+        - name: syzygy-config
           emptyDir: {}
         - name: syzygy-client
           secret:
             secretName: syzygy-client
             defaultMode: 0444
-
 ---
-# Source: orders/templates/orders.yaml
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A Job's pods cannot be changed: another release is another Job.
-  name: orders-migrate-d2481cb29c
-  namespace: default
+  # Jobs are immutable, so each release needs a new name.
+  name: orders-migrate-fb9b6c0097
   labels:
     app.kubernetes.io/name: syzygy-migrate
-    app.kubernetes.io/instance: orders
+    app.kubernetes.io/instance: "orders"
 spec:
-  # No ttlSecondsAfterFinished: what applies manifests again and again would make a removed Job anew.
+  # No ttlSecondsAfterFinished, because a GitOps controller would recreate the deleted Job.
   backoffLimit: 6
   podFailurePolicy:
     rules:
-      # Usage, a plan that cannot be made, and what somebody has to look at: no other attempt mends that.
+      # A retry cannot fix a usage error, an invalid plan or an indeterminate outcome.
       - action: FailJob
         onExitCodes:
           containerName: syzygy-migrate
@@ -197,23 +278,47 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: syzygy-migrate
         app.kubernetes.io/instance: orders
+        app.kubernetes.io/name: syzygy-migrate
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
-      # For a step to be rolled back, and for the others to be told.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 86400
       securityContext:
         fsGroup: 7410
       initContainers:
         - name: syzygy-migrations
           image: "registry.example.com/orders:1.42.0"
           command:
-            - cp
-            - -r
-            - "/app/migrations/."
-            - /syzygy/migrations
+            - sh
+            - -c
+            - |
+              set -eu
+              cp -r "$1/." /syzygy/migrations
+              migrations=$(cd "$1" && pwd)
+              copy_nearest() {
+                directory=$PWD next=$migrations
+                while :; do
+                  found=
+                  for name in "$@"; do
+                    [ -f "$directory/$name" ] || continue
+                    echo "using $directory/$name"
+                    cp -f "$directory/$name" /syzygy/config/
+                    found=1
+                  done
+                  [ -z "$found" ] && [ -n "$directory" ] || return 0
+                  directory=$next next=${next%/*}
+                done
+              }
+              copy_nearest syzygy.toml
+              copy_nearest flyway.conf flyway.toml flyway.user.toml
+              copy_nearest tern.conf
+            - copy
+            - "/app/migrations"
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -228,16 +333,26 @@ spec:
           volumeMounts:
             - name: syzygy-migrations
               mountPath: /syzygy/migrations
+            - name: syzygy-config
+              mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
           image: "registry.example.com/syzygy:0.1.0"
           imagePullPolicy: IfNotPresent
+          workingDir: /syzygy/config
           command:
             - syzygy
             - migrate
-            - --dir=/syzygy/migrations
+            - "--dir=/syzygy/image/app/migrations"
             - "--pre-deploy"
             - "--quorum=1"
+          # An upgrade deletes this Job. The hook delays SIGTERM until the migration ends, leaving the last minute for a rollback.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sleep
+                  - "86340"
           env:
             - name: SYZYGY_DAEMON
               value: "syzygyd.syzygy.svc:7411"
@@ -272,33 +387,37 @@ spec:
             seccompProfile:
               type: RuntimeDefault
           volumeMounts:
+            # For paths in preDeploy.args and postDeploy.args.
             - name: syzygy-migrations
               mountPath: /syzygy/migrations
               readOnly: true
-            
+            - name: syzygy-migrations
+              mountPath: "/syzygy/image/app/migrations"
+              readOnly: true
+            - name: syzygy-config
+              mountPath: /syzygy/config
+              readOnly: true
             - name: syzygy-client
               mountPath: /run/secrets/syzygy
               readOnly: true
       volumes:
         - name: syzygy-migrations
           emptyDir: {}
-        
+        - name: syzygy-config
+          emptyDir: {}
         - name: syzygy-client
           secret:
             secretName: syzygy-client
             defaultMode: 0444
 ---
-# Source: orders/templates/orders.yaml
-# "This cluster is through with the release": ends at once where others are missing. Whoever completes them stays until no old code is left, and
-# applies. A CronJob, so that nothing that deploys waits for that, and somebody always comes again.
+# Votes once this cluster's rollout is complete. The run that finds the quorum reached and the release gate open applies the migrations.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: orders-after-86d2b92bd7
-  namespace: default
+  name: orders-after-3d26d78a47
   labels:
     app.kubernetes.io/name: syzygy-migrate
-    app.kubernetes.io/instance: orders
+    app.kubernetes.io/instance: "orders"
 spec:
   schedule: "*/5 * * * *"
   concurrencyPolicy: Forbid
@@ -307,71 +426,50 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 0
+      # Removes a pod that never starts, which would block all later runs. A running migration continues for the grace period.
+      activeDeadlineSeconds: 3660
       template:
         metadata:
           labels:
-            app.kubernetes.io/name: syzygy-migrate
             app.kubernetes.io/instance: orders
+            app.kubernetes.io/name: syzygy-migrate
         spec:
+          serviceAccountName: orders-after-3d26d78a47
+          serviceAccount: orders-after-3d26d78a47 # unless Helm owns this deprecated alias too, it restores the name after a rollback
           automountServiceAccountToken: false
           restartPolicy: Never
-          # For a step to be rolled back, and for the others to be told.
-          terminationGracePeriodSeconds: 60
+          terminationGracePeriodSeconds: 86400
           securityContext:
             fsGroup: 7410
           initContainers:
             - name: syzygy-migrations
               image: "registry.example.com/orders:1.42.0"
               command:
-                - cp
-                - -r
-                - "/app/migrations/."
-                - /syzygy/migrations
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                runAsNonRoot: true
-                runAsUser: 7410
-                runAsGroup: 7410
-                capabilities:
-                  drop:
-                    - ALL
-                seccompProfile:
-                  type: RuntimeDefault
-              volumeMounts:
-                - name: syzygy-migrations
-                  mountPath: /syzygy/migrations
-          containers:
-            - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.1.0"
-              imagePullPolicy: IfNotPresent
-              command:
-                - syzygy
-                - migrate
-                - --dir=/syzygy/migrations
-                - "--post-deploy"
-                - "--vote"
-                - "--quorum=3"
-                - "--hold=2h"
-                - "--timeout=24h"
-              env:
-                - name: SYZYGY_DAEMON
-                  value: "syzygyd.syzygy.svc:7411"
-                - name: SYZYGY_TARGET
-                  value: "orders-prod"
-                - name: SYZYGY_PARTY
-                  value: "eu-west"
-                - name: SYZYGY_RELEASE
-                  value: "1.42.0"
-                - name: SYZYGY_CA_FILE
-                  value: /run/secrets/syzygy/ca.crt
-                - name: SYZYGY_TOKEN_FILE
-                  value: /run/secrets/syzygy/token
-                - name: SYZYGY_DATABASE
-                  valueFrom:
-                    secretKeyRef:
-                      name: orders-database
-                      key: url
+                - sh
+                - -c
+                - |
+                  set -eu
+                  cp -r "$1/." /syzygy/migrations
+                  migrations=$(cd "$1" && pwd)
+                  copy_nearest() {
+                    directory=$PWD next=$migrations
+                    while :; do
+                      found=
+                      for name in "$@"; do
+                        [ -f "$directory/$name" ] || continue
+                        echo "using $directory/$name"
+                        cp -f "$directory/$name" /syzygy/config/
+                        found=1
+                      done
+                      [ -z "$found" ] && [ -n "$directory" ] || return 0
+                      directory=$next next=${next%/*}
+                    done
+                  }
+                  copy_nearest syzygy.toml
+                  copy_nearest flyway.conf flyway.toml flyway.user.toml
+                  copy_nearest tern.conf
+                - copy
+                - "/app/migrations"
               resources:
                 requests:
                   cpu: 10m
@@ -390,16 +488,182 @@ spec:
               volumeMounts:
                 - name: syzygy-migrations
                   mountPath: /syzygy/migrations
+                - name: syzygy-config
+                  mountPath: /syzygy/config
+          containers:
+            - name: syzygy-migrate
+              image: "registry.example.com/syzygy:0.1.0"
+              imagePullPolicy: IfNotPresent
+              workingDir: /syzygy/config
+              command:
+                - bash
+                - -c
+                - |
+                  set -eu
+                  trap 'stopping=1' TERM
+                  stopping=
+                  spec='{{define "spec"}}{{$target := ""}}{{$release := ""}}
+                    {{- range .containers}}{{.image}} {{end}}
+                    {{- range .initContainers}}{{if eq .name "syzygy-wait" "syzygy-sidecar"}}{{range .env}}
+                      {{- if eq .name "SYZYGY_TARGET"}}{{$target = .value}}{{else if eq .name "SYZYGY_RELEASE"}}{{$release = .value}}{{end}}
+                    {{- end}}{{end}}{{end}}|{{$target}}|{{$release}}{{"\n"}}{{end}}'
+                  workload_rows='{{range .items}}{{.kind}}/{{.metadata.name}}|{{.metadata.generation}}|{{or .status.observedGeneration 0}}|
+                    {{- if eq .kind "DaemonSet"}}{{with .status}}
+                      {{- .desiredNumberScheduled}}|{{.currentNumberScheduled}}|{{or .updatedNumberScheduled 0}}|{{or .numberAvailable 0}}{{end}}
+                    {{- else}}{{.spec.replicas}}|{{or .status.replicas 0}}|{{or .status.updatedReplicas 0}}|{{or .status.availableReplicas 0}}
+                    {{- end}}|{{template "spec" .spec.template.spec}}{{end}}'
+                  pod_rows='{{range .items}}{{.metadata.name}}|{{range .metadata.ownerReferences}}{{if .controller}}{{.kind}}/{{.name}}{{end}}{{end}}|
+                    {{- or .metadata.deletionTimestamp ""}}|{{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}|
+                    {{- range .status.initContainerStatuses}}{{.imageID}} {{end}}{{range .status.containerStatuses}}{{.imageID}} {{end}}|
+                    {{- template "spec" .spec}}{{end}}'
+                  list() { timeout 120 kubectl get --namespace "$ROLLOUT_NAMESPACE" "$@"; }
+                  skip_vote() {
+                    echo "not voting: the rollout of $SYZYGY_RELEASE is not complete: $*. The next scheduled run checks again."
+                    exit 0
+                  }
+                  repository_of() { [[ ${1%@*} =~ ^(.*):[^/]*$ ]] && repository=${BASH_REMATCH[1]} || repository=${1%@*}; }
+                  classify() {
+                    version=
+                    if [ -n "$target" ]; then
+                      [ "$target" = "$SYZYGY_TARGET" ] || return 0
+                      [ "$release" = "$SYZYGY_RELEASE" ] && version=current || version=other
+                      return 0
+                    fi
+                    repository_of "$ROLLOUT_IMAGE"
+                    local image ours=$repository
+                    for image in $images; do
+                      repository_of "$image"
+                      [ "$repository" = "$ours" ] || continue
+                      [[ $image == "$ROLLOUT_IMAGE" || $image == "$ROLLOUT_IMAGE"@* ]] && version=${version:-current} || version=other
+                    done
+                  }
+                  check_rollout() {
+                    local rows found='' pulled=''
+                    local -A workloads=()
+                    rows=$(list deployments.apps,statefulsets.apps,daemonsets.apps --selector "$ROLLOUT_SELECTOR" -o go-template="$spec$workload_rows")
+                    while IFS='|' read -r name generation observed wanted existing updated available images target release; do
+                      classify
+                      [ -n "$version" ] || continue
+                      [ "$version" = current ] || skip_vote "$name is configured for another release"
+                      [ "$generation" = "$observed" ] || skip_vote "the controller has not processed the change to $name"
+                      [ "$existing $updated $available" = "$wanted $wanted $wanted" ] ||
+                        skip_vote "$name needs $wanted replicas and has $existing ($updated updated, $available available)"
+                      workloads[$name]=1 found=1
+                    done <<<"$rows"
+                    if [ -n "${ROLLOUT_POD:-}" ]; then
+                      pulled=$(list pods --field-selector "metadata.name=$ROLLOUT_POD" \
+                        -o 'jsonpath={.items[*].status.initContainerStatuses[?(@.name=="syzygy-migrations")].imageID}')
+                      [ -n "$pulled" ] || skip_vote "the digest of $ROLLOUT_IMAGE is not known yet"
+                    fi
+                    rows=$(list pods --selector "${ROLLOUT_SELECTOR:+$ROLLOUT_SELECTOR,}app.kubernetes.io/name!=syzygy-migrate" \
+                      --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o go-template="$spec$pod_rows")
+                    while IFS='|' read -r name owner deleted ready digests images target release; do
+                      classify
+                      [[ ! $owner =~ ^ReplicaSet/(.*)-[^-]*$ ]] || owner=Deployment/${BASH_REMATCH[1]}
+                      [ -n "$version${workloads[${owner:-none}]:-}" ] || continue
+                      [ "$version" != other ] || skip_vote "pod $name runs another release"
+                      [[ $digests == *"${pulled##*:}"* ]] || skip_vote "pod $name does not run the image that $ROLLOUT_IMAGE now names"
+                      [ -z "$deleted" ] || [ -n "$target" ] || skip_vote "pod $name is still terminating"
+                      [ "${#workloads[@]}" != 0 ] || [ "$ready" = True ] || skip_vote "pod $name is not ready"
+                      found=1
+                    done <<<"$rows"
+                    [ -z "$found" ] || return 0
+                    echo "error: cannot check the rollout: no workload or pod in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
+                    echo "hint: correct syzygy.postDeploy.rollout.selector, or set syzygy.postDeploy.rollout.enabled=false to vote without this check."
+                    exit 1
+                  }
+                  while :; do
+                    [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout
+                    [ -z "$stopping" ] || exit 143
+                    code=0
+                    "$@" || code=$?
+                    [ "$code" = 85 ] || [ "$code" = 86 ] || exit "$code"
+                    [ "$SECONDS" -lt "$WAIT_SECONDS" ] || break
+                  done
+                  echo "The vote is recorded and the post-deploy migrations are pending. The next scheduled run tries again."
+                - post-deploy
+                - syzygy
+                - migrate
+                - "--dir=/syzygy/image/app/migrations"
+                - "--post-deploy"
+                - "--vote"
+                - "--quorum=3"
+                - "--hold=2h"
+                - "--timeout=60s"
+              env:
+                - name: SYZYGY_DAEMON
+                  value: "syzygyd.syzygy.svc:7411"
+                - name: SYZYGY_TARGET
+                  value: "orders-prod"
+                - name: SYZYGY_PARTY
+                  value: "eu-west"
+                - name: SYZYGY_RELEASE
+                  value: "1.42.0"
+                - name: SYZYGY_CA_FILE
+                  value: /run/secrets/syzygy/ca.crt
+                - name: SYZYGY_TOKEN_FILE
+                  value: /run/secrets/syzygy/token
+                - name: SYZYGY_DATABASE
+                  valueFrom:
+                    secretKeyRef:
+                      name: orders-database
+                      key: url
+                - name: WAIT_SECONDS
+                  value: "60"
+                - name: ROLLOUT_IMAGE
+                  value: "registry.example.com/orders:1.42.0"
+                - name: ROLLOUT_SELECTOR
+                  value: ""
+                - name: ROLLOUT_NAMESPACE
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.namespace
+              resources:
+                requests:
+                  cpu: 10m
+                  memory: 32Mi
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                runAsNonRoot: true
+                runAsUser: 7410
+                runAsGroup: 7410
+                capabilities:
+                  drop:
+                    - ALL
+                seccompProfile:
+                  type: RuntimeDefault
+              volumeMounts:
+                # For paths in preDeploy.args and postDeploy.args.
+                - name: syzygy-migrations
+                  mountPath: /syzygy/migrations
                   readOnly: true
-                
+                - name: syzygy-migrations
+                  mountPath: "/syzygy/image/app/migrations"
+                  readOnly: true
+                - name: syzygy-config
+                  mountPath: /syzygy/config
+                  readOnly: true
                 - name: syzygy-client
                   mountPath: /run/secrets/syzygy
+                  readOnly: true
+                - name: syzygy-api-access
+                  mountPath: /var/run/secrets/kubernetes.io/serviceaccount
                   readOnly: true
           volumes:
             - name: syzygy-migrations
               emptyDir: {}
-            
+            - name: syzygy-config
+              emptyDir: {}
             - name: syzygy-client
               secret:
                 secretName: syzygy-client
                 defaultMode: 0444
+            # Mounted explicitly, so that the other containers do not get the token.
+            - name: syzygy-api-access
+              projected:
+                sources:
+                  - serviceAccountToken:
+                      path: token
+                  - configMap:
+                      name: kube-root-ca.crt

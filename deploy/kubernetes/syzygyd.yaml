@@ -21,9 +21,11 @@ spec:
     - name: http
       port: 7410
       targetPort: http
+      appProtocol: https
     - name: grpc
       port: 7411
       targetPort: grpc
+      appProtocol: tls
 ---
 apiVersion: apps/v1
 kind: StatefulSet

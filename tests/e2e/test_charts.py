@@ -3,27 +3,29 @@
 Run by ctest (e2e_charts) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
 
+import base64
 import os
 import re
-import shutil
-import signal
-import subprocess
+import sqlite3
 import unittest
-from typing import Any, Dict, List, Optional
+from contextlib import closing
+from pathlib import Path
+from typing import Dict, List, Optional
 
 import kubernetes_validate
 import yaml
 
+from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
 from tests.e2e.support.cli import flags_in, help_of
 from tests.e2e.support.daemon import Daemon
+from tests.e2e.support.pod import Pod
+from tests.e2e.support.postgres import Postgres
 from tests.e2e.support.processes import BOUND, Process, ScratchDirectory, wait_until
-from tests.e2e.support.site import syzygy
-from tests.e2e.support.tools import helm
+from tests.e2e.support.site import nobody, syzygy
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 OLDEST = "1.29.0"  # the first with sidecars
 REGIONS = ("eu-west", "us-east", "ap-south")
-Manifest = Dict[str, Any]
+DIGEST = "sha256:" + "ab" * 32
 
 SHARED = "store.kind=shared,store.address=postgresql://db/syzygy,replicas=3"
 DAEMONS = {
@@ -33,34 +35,11 @@ DAEMONS = {
     "everything": SHARED
     + ",serviceMonitor.enabled=true,service.type=LoadBalancer,service.loadBalancerSourceRanges={10.0.0.0/8},priorityClassName=high"
     ",networkPolicy.metricsFrom[0].namespaceSelector.matchLabels.name=monitoring,extraArgs={--linger=30m},store.storageClass=fast",
+    "configured": "config.text=linger = '30m',serviceAccount.create=true,extraVolumes[0].name=ca,extraVolumes[0].secret.secretName=ca"
+    ",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/ca,extraInitContainers[0].name=proxy,annotations.a=b",
+    "reused values of 0.1.0": "config=null,serviceAccount=null,image.digest=null",
     "insecure": "insecure=true,networkPolicy.enabled=false",
 }
-
-
-class Charts:
-    """A copy of deploy/helm with the example's dependency in its place."""
-
-    def __init__(self) -> None:
-        self.scratch = ScratchDirectory("charts")
-        self.path = os.path.join(self.scratch.path, "helm")
-        shutil.copytree(os.path.join(ROOT, "deploy", "helm"), self.path)
-        self._run("dependency", "update", os.path.join(self.path, "example"))
-
-    def _run(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        home = {f"HELM_{kind}_HOME": os.path.join(self.scratch.path, kind.lower()) for kind in ("CACHE", "CONFIG", "DATA")}
-        return subprocess.run([helm(), *arguments], capture_output=True, text=True, timeout=BOUND, env={**os.environ, **home})
-
-    def text(self, name: str, chart: str, values: str = "") -> str:
-        said = self._run("template", name, os.path.join(self.path, chart), *(["--set", values] if values else []))
-        if said.returncode:
-            raise ValueError(said.stderr)
-        return said.stdout
-
-    def render(self, name: str, chart: str, values: str = "") -> List[Manifest]:
-        return [document for document in yaml.safe_load_all(self.text(name, chart, values)) if document]
-
-    def lint(self, chart: str) -> "subprocess.CompletedProcess[str]":
-        return self._run("lint", "--strict", os.path.join(self.path, chart))
 
 
 charts: Charts
@@ -72,16 +51,15 @@ def setUpModule() -> None:
     unittest.addModuleCleanup(charts.scratch.close)
 
 
-def of_kind(manifests: List[Manifest], kind: str) -> Manifest:
-    (found,) = [manifest for manifest in manifests if manifest["kind"] == kind]
-    return found
+def command_of(manifests: List[Manifest], kind: str) -> List[str]:
+    """The syzygy command of a Job or CronJob, without the script that starts it."""
+    command: List[str] = pod_of(of_kind(manifests, kind))["containers"][0]["command"]
+    return command[command.index("syzygy") :]
 
 
-def pod_of(manifest: Manifest) -> Manifest:
-    spec = manifest["spec"]
-    spec = spec.get("jobTemplate", {}).get("spec", spec)
-    pod: Manifest = spec["template"]["spec"]
-    return pod
+def release_of(manifests: List[Manifest]) -> str:
+    env = pod_of(of_kind(manifests, "Job"))["containers"][0]["env"]
+    return next(str(variable["value"]) for variable in env if variable["name"] == "SYZYGY_RELEASE")
 
 
 class RenderedTest(unittest.TestCase):
@@ -95,8 +73,7 @@ class RenderedTest(unittest.TestCase):
 
     def test_every_chart_is_sound(self) -> None:
         for chart in ("syzygyd", "syzygy", "example"):
-            said = charts.lint(chart)
-            self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+            self.assertIn("0 chart(s) failed", charts.helm("lint", "--strict", chart))
 
     def test_kubernetes_accepts_the_daemon(self) -> None:
         for name, values in DAEMONS.items():
@@ -129,6 +106,7 @@ class RenderedTest(unittest.TestCase):
             "tls.secret=": "insecure=true",
             "replica=2": "replica",
             "extraArgs={linger}": "extraArgs",
+            "config.text=a,config.secret=b": "Use one of them",
         }.items():
             with self.subTest(values), self.assertRaisesRegex(ValueError, re.escape(words)):
                 charts.text("syzygyd", "syzygyd", values)
@@ -136,6 +114,8 @@ class RenderedTest(unittest.TestCase):
             "syzygy.party=": "syzygy.party is missing",
             "syzygy.database.secret=": "syzygy.database.secret",
             "syzygy.migrations.image=": "syzygy.migrations.image",
+            "syzygy.postDeploy.hold=2 hours": "hold",
+            "syzygy.jobs.toleration=a": "toleration",
         }.items():
             with self.subTest(values), self.assertRaisesRegex(ValueError, re.escape(words)):
                 charts.text("orders", "example", values)
@@ -147,146 +127,170 @@ class RenderedTest(unittest.TestCase):
             "syzygy.reader.secret=reader",
             "syzygy.daemon.secret=",
             "syzygy.sidecar.enabled=false,syzygy.wait.enabled=false",
+            "syzygy.migrations.copyConfig=false,syzygy.postDeploy.rollout.enabled=false,syzygy.sidecar.stateVolume=state",
+            "syzygy.enabled=true,syzygy.resources=null,syzygy.preDeploy.args=null",
         ):
             manifests = charts.render("orders", "example", values)
             self.valid(manifests)
-            for manifest in manifests:
-                for container in [*(pod_of(manifest).get("initContainers") or []), *pod_of(manifest)["containers"]]:
-                    command = container.get("command", [""])
-                    if command[0] == "syzygy":
-                        self.assertLessEqual(
-                            {word.split("=")[0] for word in command[2:]}, flags_in(help_of(os.environ["SYZYGY"], command[1]))
-                        )
+            commands = [container["command"] for container in pod_of(of_kind(manifests, "Deployment")).get("initContainers") or []]
+            for command in (*commands, command_of(manifests, "Job"), command_of(manifests, "CronJob")):
+                if command[0] == "syzygy":
+                    self.assertLessEqual(flags_in(" ".join(command)), flags_in(help_of(os.environ["SYZYGY"], command[1])))
 
-    def test_another_release_is_another_job(self) -> None:
-        def names(image: str) -> List[str]:
-            manifests = charts.render("orders", "example", f"image={image}")
-            return [manifest["metadata"]["name"] for manifest in manifests if "Job" in manifest["kind"]]
+    def test_a_release_has_its_own_job_and_shares_the_cron_job(self) -> None:
+        def names(settings: str) -> List[str]:
+            manifests = charts.render("o" * 53, "example", settings)
+            return [of_kind(manifests, kind)["metadata"]["name"] for kind in ("Job", "CronJob")]
 
-        first, again, other = names("orders:1"), names("orders:1"), names("orders:2")
-        self.assertEqual(first, again)
-        self.assertFalse(set(first) & set(other))
+        first, other = names("image=orders:1"), names("image=orders:2")
+        self.assertEqual(first, names("image=orders:1"))
+        self.assertNotEqual(first[0], other[0])
+        self.assertEqual(first[1], other[1])
+        self.assertNotEqual(first[1], names("image=orders:1,syzygy.target=billing")[1])
         for name in first:
             self.assertLessEqual(len(name), 52, "of a CronJob")
 
+    def test_a_moving_tag_is_refused_unless_the_release_is_named(self) -> None:
+        for image in ("orders", "orders:latest", "registry.example.com:5000/orders"):
+            with self.subTest(image):
+                with self.assertRaisesRegex(ValueError, "set syzygy.release"):
+                    charts.text("orders", "example", f"image={image}")
+                self.assertEqual(release_of(charts.render("orders", "example", f"image={image},syzygy.release=v7")), "v7")
+        for image, release in {"registry.example.com:5000/orders:7": "7", f"orders:latest@{DIGEST}": "ab" * 32}.items():
+            self.assertEqual(release_of(charts.render("orders", "example", f"image={image}")), release)
+
+    def test_numbers_are_rendered_as_written(self) -> None:
+        manifests = charts.render("orders", "example", "syzygy.release=1042,syzygy.postDeploy.hold=0")
+        self.assertEqual(release_of(manifests), "1042")
+        self.assertIn("--hold=0", command_of(manifests, "CronJob"))
+        manifests = charts.render("orders", "example", values={"syzygy": {"release": 20250102030405, "postDeploy": {"timeout": "1d2h"}}})
+        self.assertEqual(release_of(manifests), "20250102030405")
+        self.assertIn("--timeout=60s", command_of(manifests, "CronJob"))
+        self.assertIn({"name": "WAIT_SECONDS", "value": "93600"}, pod_of(of_kind(manifests, "CronJob"))["containers"][0]["env"])
+
+    def test_the_jobs_take_the_usual_pod_settings(self) -> None:
+        scheduling = {"tolerations": [{"operator": "Exists"}], "nodeSelector": {"pool": "jobs"}, "priorityClassName": "high"}
+        variable, mount = {"name": "PGSSLROOTCERT", "value": "/ca/rds.pem"}, {"name": "ca", "mountPath": "/ca"}
+        volume, proxy = {"name": "ca", "configMap": {"name": "rds"}}, {"name": "proxy", "image": "proxy:1"}
+        jobs = {"serviceAccountName": "migrator", "extraContainers": [proxy], "podLabels": {"a": "1"}, "podAnnotations": {"b": "2"}}
+        values = {
+            "image": {"digest": DIGEST},
+            "imagePullSecrets": [{"name": "registry"}],
+            "extraEnv": [variable],
+            "extraVolumes": [volume],
+            "extraVolumeMounts": [mount],
+            "jobs": {**jobs, **scheduling},
+        }
+        manifests = charts.render("orders", "example", values={"syzygy": values})
+        self.valid(manifests)
+        self.assertNotIn("ServiceAccount", [manifest["kind"] for manifest in manifests])
+        self.assertEqual(of_kind(manifests, "RoleBinding")["subjects"], [{"kind": "ServiceAccount", "name": "migrator"}])
+        metadata = of_kind(manifests, "Job")["spec"]["template"]["metadata"]
+        self.assertEqual((metadata["labels"]["a"], metadata["annotations"]), ("1", {"b": "2"}))
+        for kind in ("Job", "CronJob"):
+            pod = pod_of(of_kind(manifests, kind))
+            self.assertEqual({key: pod[key] for key in scheduling}, scheduling)
+            self.assertEqual((pod["serviceAccountName"], pod["imagePullSecrets"]), ("migrator", [{"name": "registry"}]))
+            self.assertIn({**proxy, "restartPolicy": "Always"}, pod["initContainers"])
+        for kind, name in {"Job": "syzygy-migrate", "CronJob": "syzygy-migrate", "Deployment": "syzygy-wait"}.items():
+            pod = pod_of(of_kind(manifests, kind))
+            (container,) = [one for one in pod["initContainers"] + pod["containers"] if one["name"] == name]
+            self.assertTrue(container["image"].endswith(f"@{DIGEST}"))
+            self.assertIn(variable, container["env"])
+            self.assertIn(mount, container["volumeMounts"])
+            self.assertIn(volume, pod["volumes"])
+
+    def test_the_network_policy_admits_the_clients_that_the_service_is_for(self) -> None:
+        for settings, peers in {
+            "": [{"namespaceSelector": {}}],
+            "service.type=LoadBalancer,service.loadBalancerSourceRanges={10.0.0.0/8}": None,
+            "insecure=true,service.type=LoadBalancer": [{"podSelector": {}}],
+            "networkPolicy.from[0].ipBlock.cidr=10.0.0.0/8": [{"ipBlock": {"cidr": "10.0.0.0/8"}}],
+        }.items():
+            (rule,) = of_kind(charts.render("syzygyd", "syzygyd", settings), "NetworkPolicy")["spec"]["ingress"]
+            self.assertEqual(rule.get("from"), peers, settings)
+
+    def test_the_services_name_their_protocols(self) -> None:
+        for settings, protocols in {"": ["https", "tls"], "insecure=true": ["http", "grpc"]}.items():
+            services = [one["spec"] for one in charts.render("syzygyd", "syzygyd", settings) if one["kind"] == "Service"]
+            self.assertEqual([[port["appProtocol"] for port in service["ports"]] for service in services], [protocols] * 2)
+
+    def test_the_daemon_reads_its_configuration_file(self) -> None:
+        manifests = charts.render("syzygyd", "syzygyd", values={"insecure": True, "config": {"text": "no-such-key = 1"}})
+        secret = of_kind(manifests, "Secret")
+        secrets = {secret["metadata"]["name"]: {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}}
+        loopback = {"0.0.0.0:7410": nobody(), "0.0.0.0:7411": nobody()}
+        with closing(Pod(pod_of(of_kind(manifests, "StatefulSet")), {}, secrets, replace=loopback)) as pod:
+            daemon = pod.start()
+            self.assertEqual(daemon.wait(BOUND), 2)
+            self.assertIn("no-such-key", daemon.output())
+
     def test_the_manifests_without_helm_are_the_same(self) -> None:
-        with open(os.path.join(ROOT, "deploy", "kubernetes", "application.yaml")) as file:
-            written = file.read()
+        file = Path(ROOT, "deploy", "kubernetes", "application.yaml")
+        rendered = re.sub(r"(?m)^(  namespace: .*|# Source: .*|)\n", "", charts.text("orders", "example"))
+        if os.environ.get("SYZYGY_REWRITE"):
+            file.write_text(file.read_text().partition("---\n")[0] + rendered)
 
         def parsed(text: str) -> List[Manifest]:
             """Helm versions differ in white space, and the hash in a Job's name changes with every release."""
-            text = re.sub(r"(orders-(?:migrate|after))-[0-9a-f]{10}", r"\1", text)
+            text = re.sub(r"(orders-migrate)-[0-9a-f]{10}", r"\1", text)
             return [document for document in yaml.safe_load_all(text) if document]
 
         self.maxDiff = None
-        self.assertEqual(
-            parsed(written), parsed(charts.text("orders", "example")), "replace the manifests in that file with the output of helm template"
-        )
-
-
-class Pod:
-    """Runs the containers of a pod as processes here: their commands, with what is mounted in a directory of its own."""
-
-    def __init__(self, region: "Region", spec: Manifest, files: str) -> None:
-        self.region, self.spec = region, spec
-        self.path = os.path.join(region.path, f"pod-{len(region.pods)}")
-        self.mounts = {"/app/migrations": files}  # in the image
-        for volume in spec.get("volumes", []):
-            os.makedirs(os.path.join(self.path, volume["name"]))
-        self.said: Dict[str, Process] = {}
-        self.sidecars: List[Process] = []
-        self.application: Optional[Process] = None
-        region.pods.append(self)
-
-    def start(self, container: Manifest) -> Process:
-        command = container.get("command", ["sleep", "1000000"])  # what the image runs by itself
-        mounts = {
-            **self.mounts,
-            **{mount["mountPath"]: os.path.join(self.path, mount["name"]) for mount in container.get("volumeMounts", [])},
-        }
-
-        def here(word: str) -> str:
-            for inside, outside in mounts.items():
-                word = word.replace(inside, outside)
-            return word
-
-        env = {"PATH": os.environ["PATH"]}
-        for variable in container.get("env", []):
-            secret = variable.get("valueFrom", {}).get("secretKeyRef")
-            env[variable["name"]] = self.region.secrets[secret["name"]][secret["key"]] if secret else variable["value"]
-        program = os.environ["SYZYGY"] if command[0] == "syzygy" else command[0]
-        process = Process([program, *map(here, command[1:])], os.path.join(self.path, container["name"] + ".log"), env=env)
-        self.said[container["name"]] = process
-        return process
-
-    def probe(self, container: Manifest) -> bool:
-        mounts = {mount["mountPath"]: os.path.join(self.path, mount["name"]) for mount in container["volumeMounts"]}
-        command = container["startupProbe"]["exec"]["command"]
-        for inside, outside in mounts.items():
-            command = [word.replace(inside, outside) for word in command]
-        return subprocess.run(command).returncode == 0
-
-    def init(self) -> None:
-        """As the kubelet does: one after another; of a sidecar until its probe succeeds."""
-        for container in self.spec.get("initContainers", []):
-            process = self.start(container)
-            if container.get("restartPolicy") == "Always":
-                self.sidecars.append(process)
-                wait_until(f"{container['name']} is ready: {process.output()}", lambda c=container: self.probe(c))
-            else:
-                assert process.wait(BOUND) == 0, process.output()
-
-    def up(self) -> "Pod":
-        self.init()
-        (container,) = self.spec["containers"]
-        self.application = self.start(container)
-        return self
-
-    def down(self) -> None:
-        """The application first, then its sidecars, each by SIGTERM."""
-        if self.application is not None:
-            self.application.stop(signal.SIGTERM)
-        for sidecar in self.sidecars:
-            sidecar.stop(signal.SIGTERM)
+        self.assertEqual(parsed(file.read_text()), parsed(rendered), "run this test with SYZYGY_REWRITE=1")
 
 
 class Region:
-    """One cluster: what helm would have applied there, and what runs."""
+    """One cluster: what helm would have applied there, and what runs. tests/e2e/kubernetes covers the rollout check."""
 
-    def __init__(self, scratch: str, party: str, daemon: str, database: str) -> None:
-        self.path = os.path.join(scratch, party)
+    def __init__(self, party: str, daemon: str, database: str) -> None:
         self.party, self.daemon = party, daemon
         self.secrets = {"orders-database": {"url": database}}
         self.pods: List[Pod] = []
         self.running: Optional[Pod] = None
         self.manifests: List[Manifest] = []
-        self.files = ""
+        self.files: Dict[str, str] = {}
 
-    def upgrade(self, version: str, files: str) -> None:
+    def render(self, version: str, files: Dict[str, str], settings: str = "") -> None:
+        values = {
+            "party": self.party,
+            "daemon": {"address": self.daemon, "secret": ""},
+            "postDeploy": {"hold": "2s", "rollout": {"enabled": False}},
+        }
+        self.manifests = charts.render("orders", "example", settings, {"image": f"orders:{version}", "syzygy": values})
+        self.files = files
+
+    def upgrade(self, version: str, files: Dict[str, str], settings: str = "") -> None:
         """`helm upgrade`: the new pod and the Job begin together, and nobody orders them; then the old pod goes."""
-        values = f"image=orders:{version},syzygy.party={self.party},syzygy.daemon.address={self.daemon},syzygy.daemon.secret=,syzygy.postDeploy.hold=2s"
-        self.manifests, self.files = charts.render("orders", "example", values), files
+        self.render(version, files, settings)
         before = self.running
         job = self.job("Job")
-        self.running = Pod(self, pod_of(of_kind(self.manifests, "Deployment")), files).up()
+        self.running = self.pod("Deployment")
+        self.running.start()
         assert job.wait(BOUND) == 0, job.output()
         if before is not None:
-            before.down()
+            before.stop()
+
+    def pod(self, kind: str) -> Pod:
+        self.pods.append(Pod(pod_of(of_kind(self.manifests, kind)), self.files, self.secrets))
+        return self.pods[-1]
 
     def job(self, kind: str) -> Process:
         """Of the Job, or of the CronJob when its time has come."""
-        pod = Pod(self, pod_of(of_kind(self.manifests, kind)), self.files)
-        pod.init()
-        return pod.start(pod.spec["containers"][0])
+        return self.pod(kind).start()
 
     def close(self) -> None:
         for pod in self.pods:
-            for process in pod.said.values():
-                process.stop(signal.SIGKILL)
+            pod.close()
+
+
+USERS = {"migrations/0001_users.sql": "CREATE TABLE users (id int, email text);"}
+PHONE = {**USERS, "migrations/0002_phone.sql": "ALTER TABLE users ADD COLUMN phone text;"}
+NO_EMAIL = {**PHONE, "migrations/0003_email.sql": "ALTER TABLE users DROP COLUMN email;"}
 
 
 class PlayedTest(unittest.TestCase):
-    """Three regions, one after another, with a rollback in the middle."""
+    """Runs the rendered containers against a real daemon and database."""
 
     def setUp(self) -> None:
         self.scratch = ScratchDirectory("regions")
@@ -294,31 +298,17 @@ class PlayedTest(unittest.TestCase):
         self.daemon = Daemon("--kill-after", "500ms", "--lock-delay", "1s")
         self.addCleanup(self.daemon.close)
         self.database = f"sqlite://{self.scratch.path}/orders.db"
-        self.regions = [Region(self.scratch.path, party, self.daemon.grpc, self.database) for party in REGIONS]
+        self.regions = [Region(party, self.daemon.grpc, self.database) for party in REGIONS]
         for region in self.regions:
             self.addCleanup(region.close)
 
-    def files(self, version: str, **files: str) -> str:
-        path = os.path.join(self.scratch.path, "images", version)
-        os.makedirs(path)
-        for name, text in files.items():
-            with open(os.path.join(path, f"{name[1:]}.sql"), "w") as file:
-                file.write(text)
-        return path
-
     def columns(self) -> str:
-        import sqlite3
-
         with sqlite3.connect(f"{self.scratch.path}/orders.db") as connection:
             return " ".join(name for _, name, *_ in connection.execute("PRAGMA table_info(users)"))
 
     def test_one_region_after_another(self) -> None:
         eu, us, ap = self.regions
-        first = {"m0001_users": "CREATE TABLE users (id int, email text);"}
-        v1 = self.files("v1", **first)
-        v2 = self.files(
-            "v2", **first, m0002_phone="ALTER TABLE users ADD COLUMN phone text;", m0003_email="ALTER TABLE users DROP COLUMN email;"
-        )
+        v1, v2 = USERS, NO_EMAIL
         for region in self.regions:
             region.upgrade("v1", v1)
         self.assertEqual(self.columns(), "id email")
@@ -333,7 +323,7 @@ class PlayedTest(unittest.TestCase):
         self.assertEqual(us.job("CronJob").wait(BOUND), 0)
         us.upgrade("v1", v1)  # the way back needs no migration
         assert us.running is not None
-        self.assertIn("newer than this image: it has 0002", us.running.said["syzygy-wait"].output())
+        self.assertIn("newer than this image: it has 0002", us.running.processes["syzygy-wait"].output())
 
         ap.upgrade("v2", v2)
         last = ap.job("CronJob")
@@ -348,10 +338,88 @@ class PlayedTest(unittest.TestCase):
         us.upgrade("v2", v2)
         self.assertEqual(last.wait(BOUND), 0, last.output())
         self.assertEqual(self.columns(), "id phone")
-        waited = syzygy(
-            "wait", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--dir", v2, "--post-deploy", "--dialect", "sqlite"
-        )
-        self.assertEqual(waited.code, 0, waited.err)
+
+    def test_a_closed_gate_does_not_fail_the_cron_job(self) -> None:
+        eu = self.regions[0]
+        eu.upgrade("v1", USERS)
+        eu.render("v2", NO_EMAIL, "syzygy.expect={eu-west},syzygy.postDeploy.timeout=1s")
+        self.assertEqual(eu.job("Job").wait(BOUND), 0)
+        after = eu.job("CronJob")
+        self.assertEqual(after.wait(BOUND), 0, after.output())
+        self.assertIn("The next scheduled run tries again", after.output())
+        self.assertEqual(self.columns(), "id email phone")
+
+        eu.secrets["orders-database"]["url"] = "not a URL"
+        self.assertEqual(eu.job("CronJob").wait(BOUND), 66, "other failures keep their exit code")
+
+    def test_syzygy_toml_travels_with_the_migrations(self) -> None:
+        eu = self.regions[0]
+        eu.upgrade("v1", USERS)
+        configuration = f"""
+            database = "sqlite://{self.scratch.path}/development.db"
+            quorum = 3
+            exclude = ["db/changes/*_draft.sql"]
+            [stages.override]
+            0002 = "pre_deploy"
+        """
+        sqlite3.connect(f"{self.scratch.path}/development.db").close()
+        files = {
+            "syzygy.toml": configuration,
+            "db/changes/0001_users.sql": USERS["migrations/0001_users.sql"],
+            "db/changes/0002_rename.sql": "ALTER TABLE users RENAME COLUMN email TO mail;",
+            "db/changes/0003_draft.sql": "ALTER TABLE users ADD COLUMN draft text;",
+        }
+        eu.upgrade("v2", files, "syzygy.migrations.path=/app/db/changes")
+        self.assertEqual(self.columns(), "id mail")
+
+    def test_pods_start_without_the_daemon_if_they_have_a_reader(self) -> None:
+        eu = self.regions[0]
+        eu.upgrade("v1", USERS)
+        eu.daemon = nobody()
+        eu.render("v1", USERS, "syzygy.reader.secret=orders-database,syzygy.sidecar.startWithin=1s")
+        self.assertTrue(eu.pod("Deployment").start().running())
+
+    def on_postgres(self) -> Postgres:
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        self.regions[0].secrets["orders-database"]["url"] = postgres.url
+        return postgres
+
+    def test_flyway_conf_travels_with_the_migrations(self) -> None:
+        postgres = self.on_postgres()
+        files = {"db/flyway.conf": "flyway.defaultSchema=shop", "db/sql/V1__t.sql": "CREATE TABLE t (id int);"}
+        self.regions[0].upgrade("v1", files, "syzygy.migrations.path=/app/db/sql")
+        with postgres.connect("postgres") as database:
+            self.assertEqual(database.execute("SELECT schemaname FROM pg_tables WHERE tablename = 't'").fetchall(), [("shop",)])
+
+    def test_a_deleted_pod_finishes_its_migration(self) -> None:
+        eu, postgres = self.regions[0], self.on_postgres()
+        settings = "syzygy.regions=1,syzygy.postDeploy.hold=0"
+        files = dict(USERS)
+        eu.render("v1", files, settings)
+        self.assertEqual(eu.job("Job").wait(BOUND), 0)
+        for number, (kind, stage) in enumerate({"Job": "pre_deploy", "CronJob": "post_deploy"}.items(), 2):
+            with self.subTest(kind), postgres.connect("postgres") as database:
+                files[f"migrations/00{number}0_slow.sql"] = f"""-- syzygy:stage {stage}
+                    DO $$ BEGIN
+                      WHILE NOT EXISTS (SELECT FROM pg_class WHERE relname = 'go_{number}') LOOP PERFORM pg_sleep(0.05); END LOOP;
+                    END $$;"""
+                eu.render("v1", files, settings)
+                pod = eu.pod(kind)
+                applier = pod.start()
+                sleeping = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+                wait_until("the migration runs", lambda: database.execute(sleeping).fetchall())
+                pod.begin_deletion()
+                files[f"migrations/00{number}1_next.sql"] = f"-- syzygy:stage {stage}\nCREATE TABLE next_{number} (id int);"
+                eu.render("v2", files, settings)
+                successor = eu.job(kind)
+                wait_until("the next release's Job has started", successor.output)
+                self.assertEqual(pod.hook_is_running(), kind == "Job")
+                database.execute(f"CREATE TABLE go_{number} ()")
+                self.assertEqual(applier.wait(BOUND), 0, applier.output())
+                self.assertIn(f"applied 00{number}0_slow", applier.output())
+                self.assertEqual(successor.wait(BOUND), 0, successor.output())
+                self.assertIn(f"applied 00{number}1_next", successor.output())
 
 
 if __name__ == "__main__":

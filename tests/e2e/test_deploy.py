@@ -98,7 +98,10 @@ class BinariesTest(unittest.TestCase):
             for document in documents(path):
                 for container in containers(document):
                     if "/syzygy:" in container["image"]:
-                        self.check_command(f"{path} {container['name']}", container["command"])
+                        command = container["command"]
+                        if command[0] == "bash":  # bash -c SCRIPT NAME COMMAND...
+                            command = command[4:]
+                        self.check_command(f"{path} {container['name']}", command)
                         checked += 1
         self.assertEqual(checked, 5)
 

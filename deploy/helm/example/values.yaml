@@ -2,6 +2,10 @@
 #   helm upgrade --install orders deploy/helm/example --set image=registry.example.com/orders:1.42.0 --set syzygy.party=eu-west
 image: registry.example.com/orders:1.42.0
 replicas: 3
+resources:
+  requests:
+    cpu: 100m
+    memory: 128Mi
 syzygy:
   target: orders-prod
   party: eu-west # differs from cluster to cluster

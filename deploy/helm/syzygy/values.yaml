@@ -1,50 +1,81 @@
-# What an application's chart sets under the key `syzygy`. Templates of it, such as "{{ .Values.image }}", are filled in where it is said.
-image:
+# Set these values under the key `syzygy` in the application's chart. See docs/kubernetes.md.
+# Values marked "template" can refer to the application's values, for example "{{ .Values.image }}".
+image: # the full Syzygy image; the client-only image lacks the shell and kubectl
   repository: registry.example.com/syzygy
-  tag: "" # this chart's appVersion
+  tag: "" # default: this chart's appVersion
+  digest: "" # sha256:...
   pullPolicy: IfNotPresent
+imagePullSecrets: [] # for the Jobs, for example [{name: registry}]; the application's pods use their own
 
-target: "" # required: the name that all clusters share, e.g. orders-prod
-party: "" # required: this cluster's own, e.g. eu-west
-release: "" # what runs here; else the tag of migrations.image. A template
-regions: 1 # how many clusters there are: post-deploy steps run when so many are through
-expect: [] # or exactly which
+target: "" # required: the name that all clusters share, for example orders-prod
+party: "" # required: this cluster's name, for example eu-west
+release: "" # template; default: the tag or digest of migrations.image. Required if that is `latest` or missing
+regions: 1 # post-deploy migrations run when this many clusters have voted
+expect: [] # the names of those clusters, instead of `regions`
 
 daemon:
-  address: syzygyd.syzygy.svc:7411 # several, separated by commas
-  secret: syzygy-client # with the keys ca.crt and token. Empty: neither TLS nor a token
-  serverName: "" # that the certificate bears, where it is not the address
+  address: syzygyd.syzygy.svc:7411 # separate several addresses with commas
+  secret: syzygy-client # has the keys ca.crt and token; empty: no TLS and no token
+  serverName: "" # the name in the daemon's certificate, if it differs from the address
 
 migrations:
-  image: "" # required: the application's own image. A template
-  path: /app/migrations # there; the image needs `cp`
+  image: "" # required, template: the application's image, which needs `sh` and `cp`
+  path: /app/migrations # in that image
+  # Also copy syzygy.toml, flyway.conf, flyway.toml, flyway.user.toml and tern.conf. With false, the image needs only `cp`.
+  copyConfig: true
+  # Searched for those files before `path` and its parents. Default: the image's working directory.
+  workingDir: ""
 
-database: # of those who migrate: a secret with the database's address
+database: # the secret with the database URL for the Jobs
   secret: ""
   key: url
-reader: # of those who wait: a role that may only read the schema `syzygy`. With it pods start while no daemon answers
+reader: # the secret with the URL of a role that can read the schema `syzygy`; lets pods start while the daemon is down
   secret: ""
   key: url
 
 preDeploy:
   enabled: true
-  args: [] # more flags of syzygy migrate
-  annotations: {}
+  args: [] # additional flags for syzygy migrate
+  annotations: {} # of the Job
 postDeploy:
   enabled: true
-  hold: 0s # the way back: keeps post-deploy steps back for so long after the last old instance has ended
-  schedule: "*/5 * * * *" # how often a cluster that is not through asks again
-  timeout: 24h # how long the last one waits for the release gate
+  hold: "" # the rollback window after the last old instance stops, for example 2h; default: `hold` in syzygy.toml, or none
+  schedule: "*/5 * * * *"
+  timeout: 1m # how long one run waits for the release gate; the next run continues
   args: []
-  annotations: {}
+  annotations: {} # of the CronJob
+  rollout:
+    enabled: true # vote only when this cluster's rollout is complete
+    selector: "" # a label selector that limits the check, if other applications in the namespace use the same image repository
+    createRole: true # false: grant the Jobs' service account `list` on pods, deployments, statefulsets and daemonsets yourself
 wait:
   enabled: true
   timeout: 30m
 sidecar:
   enabled: true
-  startWithin: 30s # without a daemon the application starts after so long all the same
+  startWithin: 30s # if the daemon is unreachable, the application starts after this time
+  stateVolume: "" # a volume of the pod that outlives it and is not shared, such as a StatefulSet's claim; default: an emptyDir
 
+# For every container that this chart adds, in the Jobs and in the application's pods.
 resources:
   requests:
     cpu: 10m
     memory: 32Mi
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# For the pods of the pre-deploy Job and the post-deploy CronJob.
+jobs:
+  # An existing service account. Default: the namespace's default account for the Job, and a new account for the CronJob.
+  serviceAccountName: ""
+  # How long a migration may continue after its pod is deleted by an upgrade or a node drain.
+  terminationGracePeriodSeconds: 86400
+  resources: {} # replaces `resources` for the container that migrates
+  extraContainers: [] # such as a database proxy; they run as native sidecars, so that the Job can complete
+  podLabels: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""

@@ -1,55 +1,66 @@
-# Every value, with its default. See docs/kubernetes.md for the installation.
+# All values and their defaults. See docs/kubernetes.md for the installation.
 image:
   repository: registry.example.com/syzygy
-  tag: "" # the chart's appVersion
+  tag: "" # default: the chart's appVersion
+  digest: "" # sha256:...
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 store:
-  # embedded: one daemon, its state in a volume; the clusters of all regions must reach this one.
+  # embedded: one daemon with its state in a volume. All clusters must be able to reach it.
   # shared: any number of daemons, in any cluster, on one PostgreSQL or Redis.
   kind: embedded
-  size: 1Gi # embedded
-  storageClass: "" # embedded: the cluster's default
-  # shared: the address, e.g. postgresql://syzygy@db.example.com/syzygy?passfile=/run/secrets/store/pgpass&sslmode=verify-full
-  # Better than a password in it: files of the secret `files`, which is mounted at /run/secrets/store.
+  size: 1Gi # embedded only
+  storageClass: "" # embedded only; default: the cluster's default class
+  # shared only: the store's URL, for example postgresql://syzygy@db.example.com/syzygy?passfile=/run/secrets/store/pgpass&sslmode=verify-full
   address: ""
-  addressFrom: {} # shared, instead of `address`: {name: SECRET, key: KEY}
-  files: ""
-replicas: 1 # shared: 2 or more survive the loss of a node
+  addressFrom: {} # instead of `address`, for a URL that contains a password: {name: SECRET, key: KEY}
+  files: "" # a secret with password and certificate files, mounted at /run/secrets/store
+replicas: 1 # with a shared store, use 2 or more to survive the loss of a node
 
 tls:
-  # A secret of the kind kubernetes.io/tls, as cert-manager makes it, for the name that clients use.
+  # A secret of type kubernetes.io/tls, valid for the name that clients use.
   secret: syzygy-tls
-  # Its key with the authority's certificate, for the ServiceMonitor. Empty: the system's.
+  # The key in that secret with the CA certificate, for the ServiceMonitor. Empty: the system's trust store.
   caKey: ca.crt
 token:
-  secret: syzygy-token # kubectl create secret generic syzygy-token --from-literal=token="$(openssl rand -hex 32)"
+  secret: syzygy-token
   key: token
-# Neither certificate nor token: only where a mesh or a policy protects both ports.
+# Disables TLS and the token. Use it only if a service mesh or a network policy protects both ports.
 insecure: false
 
+# The daemon's configuration file, for example for [[notify]]. Set one of the two.
+config:
+  text: "" # the file's content in TOML; a change restarts the daemon
+  secret: "" # or an existing secret with the key syzygyd.toml, mounted with its other keys at /run/secrets/config
+
 service:
-  type: ClusterIP # LoadBalancer: for clusters that come from outside
+  type: ClusterIP # LoadBalancer admits other clusters
   annotations: {}
   loadBalancerSourceRanges: [] # the other clusters' addresses
+  externalTrafficPolicy: "" # Local preserves the client's address, which an ipBlock in networkPolicy.from needs
 
 networkPolicy:
   enabled: true
-  # Who may call: peers as in a NetworkPolicy. Empty: every pod of this namespace. Callers from outside, through a load balancer, need an
-  # ipBlock; so do the kubelet's probes where the network plugin asks (most let the node in).
+  # The NetworkPolicy peers that may connect. Default: all pods in the cluster, and any address if service.type is not ClusterIP.
+  # With insecure=true, the default is only the daemon's namespace.
   from: []
-  # Who may scrape /metrics at the HTTP port, likewise. Empty: nobody else.
+  # Additional peers that may connect to the HTTP port, such as Prometheus.
   metricsFrom: []
 
+serviceAccount:
+  create: false
+  name: "" # default: the release's name if `create` is true, otherwise the namespace's default account
+  annotations: {} # for example for workload identity
+
 podDisruptionBudget:
-  enabled: true # only made for several replicas: with one it would only keep a node from being drained
+  enabled: true # created only for several replicas, because with one it would block node drains
 
 serviceMonitor:
   enabled: false # needs the Prometheus Operator
   interval: 30s
   labels: {}
-  serverName: "" # that the certificate bears; empty: the Service's
+  serverName: "" # the name in the daemon's certificate; default: the Service's DNS name
 
 resources:
   requests:
@@ -57,11 +68,17 @@ resources:
     memory: 128Mi
   limits:
     memory: 1Gi
-extraArgs: [] # e.g. [--linger=30m]
+extraArgs: [] # for example [--linger=30m]
 extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+extraContainers: []
+extraInitContainers: []
+annotations: {} # of the StatefulSet
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
+topologySpreadConstraints: []
 priorityClassName: ""

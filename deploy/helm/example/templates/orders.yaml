@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: {{ .Release.Name }}
 spec:
   replicas: {{ .Values.replicas }}
-  # Longer than syzygy.wait.timeout, or the rollout is called failed while it still waits for its migrations.
+  # Longer than syzygy.wait.timeout, so that the rollout does not fail while it waits for its migrations.
   progressDeadlineSeconds: 2400
   selector:
     matchLabels:
@@ -23,7 +23,11 @@ spec:
     spec:
       automountServiceAccountToken: false
       securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
         fsGroup: 7410
+        seccompProfile:
+          type: RuntimeDefault
       initContainers:
         {{- include "syzygy.initContainers" . | nindent 8 }}
       containers:
@@ -36,5 +40,12 @@ spec:
             httpGet:
               path: /healthz
               port: http
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
       volumes:
         {{- include "syzygy.volumes" . | nindent 8 }}

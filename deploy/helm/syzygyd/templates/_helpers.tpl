@@ -15,16 +15,41 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- define "syzygyd.labels" -}}
 {{ include "syzygyd.selector" . }}
-app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | trunc 63 | quote }}
+app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | splitList "@" | first | trunc 63 | trimAll "-_." | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 }}
 {{- end -}}
 
-{{- /* What a schema cannot say of several values. */ -}}
+{{- define "syzygyd.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
+{{- end -}}
+
+{{- /* Values added after 0.1.0 are read as (.Values.a).b, because `helm upgrade --reuse-values` omits their defaults. */ -}}
+{{- define "syzygyd.serviceAccountName" -}}
+{{- (.Values.serviceAccount).name | default (ternary (include "syzygyd.fullname" .) "" (eq true ((.Values.serviceAccount).create | default false))) -}}
+{{- end -}}
+
+{{- define "syzygyd.configSecret" -}}
+{{- if (.Values.config).text }}{{ include "syzygyd.fullname" . }}-config{{ else }}{{ (.Values.config).secret | default "" }}{{ end -}}
+{{- end -}}
+
+{{- /* Without appProtocol, a service mesh infers plain text from the port names. */ -}}
+{{- define "syzygyd.servicePorts" -}}
+- name: http
+  port: 7410
+  targetPort: http
+  appProtocol: {{ ternary "http" "https" .Values.insecure }}
+- name: grpc
+  port: 7411
+  targetPort: grpc
+  appProtocol: {{ ternary "grpc" "tls" .Values.insecure }}
+{{- end -}}
+
+{{- /* Checks that involve several values, which the schema cannot express. */ -}}
 {{- define "syzygyd.check" -}}
 {{- if eq .Values.store.kind "embedded" -}}
 {{- if gt (int .Values.replicas) 1 -}}
-{{- fail "store.kind=embedded has one writer, so replicas must be 1: for more, give them a store that they share (store.kind=shared)" -}}
+{{- fail "store.kind=embedded requires replicas=1. To run several daemons, set store.kind=shared" -}}
 {{- end -}}
 {{- if or .Values.store.address .Values.store.addressFrom.name -}}
 {{- fail "store.address is for store.kind=shared; the embedded store is a volume" -}}
@@ -33,6 +58,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- fail "store.kind=shared needs store.address, or store.addressFrom with a secret's name and key" -}}
 {{- end -}}
 {{- if and (not .Values.insecure) (not (and .Values.tls.secret .Values.token.secret)) -}}
-{{- fail "tls.secret and token.secret are needed; or say insecure=true, where something else protects both ports" -}}
+{{- fail "tls.secret and token.secret are required. If something else protects both ports, set insecure=true" -}}
 {{- end -}}
+{{- if and (.Values.config).text (.Values.config).secret -}}
+{{- fail "config.text and config.secret are both set. Use one of them" -}}
+{{- end -}}
+{{- include "syzygyd.checkStoreChange" . -}}
 {{- end -}}

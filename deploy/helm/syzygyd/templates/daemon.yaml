@@ -1,5 +1,6 @@
 {{- include "syzygyd.check" . }}
 {{- $embedded := eq .Values.store.kind "embedded" }}
+{{- $config := include "syzygyd.configSecret" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,6 +8,10 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "syzygyd.labels" . | nindent 4 }}
+  {{- with .Values.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "syzygyd.fullname" . }}-each
@@ -23,11 +28,20 @@ spec:
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.podAnnotations }}
+      {{- if or .Values.podAnnotations (.Values.config).text }}
       annotations:
+        {{- with (.Values.config).text }}
+        checksum/config: {{ sha256sum . | quote }}
+        {{- end }}
+        {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- end }}
     spec:
+      {{- with include "syzygyd.serviceAccountName" . }}
+      serviceAccountName: {{ . }}
+      serviceAccount: {{ . }} # unless Helm owns this deprecated alias too, it restores the name after a rollback
+      {{- end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       {{- with .Values.imagePullSecrets }}
@@ -44,14 +58,21 @@ spec:
         fsGroup: 7410
         seccompProfile:
           type: RuntimeDefault
+      {{- with .Values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: syzygyd
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "syzygyd.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - syzygyd
             - --http=0.0.0.0:7410
             - --grpc=0.0.0.0:7411
+            {{- if $config }}
+            - --config=/run/secrets/config/syzygyd.toml
+            {{- end }}
             {{- if $embedded }}
             - --store=sqlite:/var/lib/syzygy
             {{- end }}
@@ -138,6 +159,17 @@ spec:
               mountPath: /run/secrets/token
               readOnly: true
             {{- end }}
+            {{- if $config }}
+            - name: config
+              mountPath: /run/secrets/config
+              readOnly: true
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         {{- if .Values.store.files }}
         - name: store
@@ -155,6 +187,19 @@ spec:
             secretName: {{ .Values.token.secret }}
             defaultMode: 0440
         {{- end }}
+        {{- with $config }}
+        - name: config
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}

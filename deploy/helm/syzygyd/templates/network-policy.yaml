@@ -13,15 +13,21 @@ spec:
   policyTypes:
     - Ingress
   ingress:
-    - from:
-        {{- if .Values.networkPolicy.from }}
-        {{- toYaml .Values.networkPolicy.from | nindent 8 }}
-        {{- else }}
-        - podSelector: {}
-        {{- end }}
-      ports:
+    - ports:
         - port: http
         - port: grpc
+      {{- if .Values.networkPolicy.from }}
+      from:
+        {{- toYaml .Values.networkPolicy.from | nindent 8 }}
+      {{- else if .Values.insecure }}
+      from:
+        - podSelector: {}
+      {{- else if eq .Values.service.type "ClusterIP" }}
+      from:
+        - namespaceSelector: {}
+      {{- else }}
+      # Any source: load balancers and nodes can rewrite the client's address, so the Service enforces loadBalancerSourceRanges.
+      {{- end }}
     {{- with .Values.networkPolicy.metricsFrom }}
     - from:
         {{- toYaml . | nindent 8 }}

@@ -13,6 +13,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   {{- with .Values.service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges:
     {{- toYaml . | nindent 4 }}
@@ -20,12 +23,7 @@ spec:
   selector:
     {{- include "syzygyd.selector" . | nindent 4 }}
   ports:
-    - name: http
-      port: 7410
-      targetPort: http
-    - name: grpc
-      port: 7411
-      targetPort: grpc
+    {{- include "syzygyd.servicePorts" . | nindent 4 }}
 ---
 # Each daemon by its own name, {{ include "syzygyd.fullname" . }}-0.{{ include "syzygyd.fullname" . }}-each: a client that is given all of them
 # goes to another at once when one is gone, and needs no Service to notice it first.
@@ -41,9 +39,4 @@ spec:
   selector:
     {{- include "syzygyd.selector" . | nindent 4 }}
   ports:
-    - name: http
-      port: 7410
-      targetPort: http
-    - name: grpc
-      port: 7411
-      targetPort: grpc
+    {{- include "syzygyd.servicePorts" . | nindent 4 }}

@@ -1,0 +1,172 @@
+{{- /* Internal templates. Applications include syzygy.jobs (_jobs.tpl), and syzygy.initContainers and syzygy.volumes (_application.tpl). */ -}}
+
+{{- /* A string or an integer as text. Helm reads the integers of a values file as floats, which print with an exponent. */ -}}
+{{- define "syzygy.text" -}}
+{{- if kindIs "float64" . }}{{ int64 . }}{{ else if not (kindIs "invalid" .) }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{- /* A duration such as 1h30m in whole seconds. */ -}}
+{{- define "syzygy.seconds" -}}
+{{- $milliseconds := dict "ms" 1 "" 1000 "s" 1000 "m" 60000 "h" 3600000 "d" 86400000 -}}
+{{- $total := 0 -}}
+{{- range regexFindAll "[0-9]+[a-z]*" (include "syzygy.text" .) -1 -}}
+{{- $total = add $total (mul (regexFind "[0-9]+" . | atoi) (get $milliseconds (regexFind "[a-z]+" .))) -}}
+{{- end -}}
+{{- div $total 1000 -}}
+{{- end -}}
+
+{{- /* The application image's digest or tag. Empty if that is `latest` or missing. */ -}}
+{{- define "syzygy.imageVersion" -}}
+{{- $version := tpl .Values.syzygy.migrations.image . | regexFind ":[^:/]+$" | trimPrefix ":" -}}
+{{- if ne $version "latest" }}{{ $version }}{{ end -}}
+{{- end -}}
+
+{{- /* The release gate tells old pods from new ones by this name, so it must change with every release. */ -}}
+{{- define "syzygy.release" -}}
+{{- $release := tpl (include "syzygy.text" .Values.syzygy.release) . | default (include "syzygy.imageVersion" .) -}}
+{{- if not $release -}}
+{{- fail (printf "the image %s has no tag or the tag latest, so the release gate cannot tell old pods from new ones. Use a unique tag or a digest, or set syzygy.release to a name that changes with every release" (tpl .Values.syzygy.migrations.image .)) -}}
+{{- end -}}
+{{- $release -}}
+{{- end -}}
+
+{{- define "syzygy.check" -}}
+{{- $s := .Values.syzygy -}}
+{{- range $key := list "target" "party" -}}
+{{- if not (get $s $key) -}}
+{{- fail (printf "syzygy.%s is missing" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- if not (tpl $s.migrations.image .) -}}
+{{- fail "syzygy.migrations.image is missing: set it to the application's image, for example \"{{ .Values.image }}\"" -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "syzygy.image" -}}
+{{- $image := .Values.syzygy.image -}}
+{{ $image.repository }}:{{ $image.tag | default .Subcharts.syzygy.Chart.AppVersion }}{{ with $image.digest }}@{{ . }}{{ end }}
+{{- end -}}
+
+{{- /* A script from files/, without its comments. A list: the context, the file name. */ -}}
+{{- define "syzygy.script" -}}
+{{- regexReplaceAll "(?m)^ *(#.*)?\n" ((index . 0).Subcharts.syzygy.Files.Get (print "files/" (index . 1))) "" | trim -}}
+{{- end -}}
+
+{{- define "syzygy.restricted" -}}
+allowPrivilegeEscalation: false
+readOnlyRootFilesystem: true
+runAsNonRoot: true
+runAsUser: 7410
+runAsGroup: 7410
+capabilities:
+  drop:
+    - ALL
+seccompProfile:
+  type: RuntimeDefault
+{{- end -}}
+
+{{- define "syzygy.env" -}}
+- name: SYZYGY_DAEMON
+  value: {{ .Values.syzygy.daemon.address | quote }}
+- name: SYZYGY_TARGET
+  value: {{ .Values.syzygy.target | quote }}
+- name: SYZYGY_PARTY
+  value: {{ .Values.syzygy.party | quote }}
+- name: SYZYGY_RELEASE
+  value: {{ include "syzygy.release" . | quote }}
+{{- if .Values.syzygy.daemon.secret }}
+- name: SYZYGY_CA_FILE
+  value: /run/secrets/syzygy/ca.crt
+- name: SYZYGY_TOKEN_FILE
+  value: /run/secrets/syzygy/token
+{{- end }}
+{{- with .Values.syzygy.daemon.serverName }}
+- name: SYZYGY_SERVER_NAME
+  value: {{ . | quote }}
+{{- end }}
+{{- with .Values.syzygy.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{- define "syzygy.databaseEnv" -}}
+- name: SYZYGY_DATABASE
+  valueFrom:
+    secretKeyRef:
+      name: {{ .secret }}
+      key: {{ .key }}
+{{- end -}}
+
+{{- define "syzygy.clientMounts" -}}
+{{- if .Values.syzygy.daemon.secret }}
+- name: syzygy-client
+  mountPath: /run/secrets/syzygy
+  readOnly: true
+{{- end }}
+{{- with .Values.syzygy.extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{- /* The copy's path ends in the original path, because the patterns in syzygy.toml can name parent directories. */ -}}
+{{- define "syzygy.directory" -}}
+/syzygy/image{{ print "/" .Values.syzygy.migrations.path | clean }}
+{{- end -}}
+
+{{- define "syzygy.projectMounts" -}}
+- name: syzygy-migrations
+  mountPath: {{ include "syzygy.directory" . | quote }}
+  readOnly: true
+- name: syzygy-config
+  mountPath: /syzygy/config
+  readOnly: true
+{{- end -}}
+
+{{- define "syzygy.commonVolumes" -}}
+- name: syzygy-migrations
+  emptyDir: {}
+- name: syzygy-config
+  emptyDir: {}
+{{- with .Values.syzygy.daemon.secret }}
+- name: syzygy-client
+  secret:
+    secretName: {{ . }}
+    defaultMode: 0444
+{{- end }}
+{{- with .Values.syzygy.extraVolumes }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+{{- /* The init container that copies the migrations and their configuration out of the application's image. */ -}}
+{{- define "syzygy.copy" -}}
+{{- $migrations := .Values.syzygy.migrations -}}
+- name: syzygy-migrations
+  image: {{ tpl $migrations.image . | quote }}
+  {{- with $migrations.workingDir }}
+  workingDir: {{ . | quote }}
+  {{- end }}
+  command:
+    {{- if $migrations.copyConfig }}
+    - sh
+    - -c
+    - |
+      {{- include "syzygy.script" (list . "copy.sh") | nindent 6 }}
+    - copy
+    - {{ $migrations.path | quote }}
+    {{- else }}
+    - cp
+    - -r
+    - {{ printf "%s/." (trimSuffix "/" $migrations.path) | quote }}
+    - /syzygy/migrations
+    {{- end }}
+  resources:
+    {{- toYaml .Values.syzygy.resources | nindent 4 }}
+  securityContext:
+    {{- include "syzygy.restricted" . | nindent 4 }}
+  volumeMounts:
+    - name: syzygy-migrations
+      mountPath: /syzygy/migrations
+    - name: syzygy-config
+      mountPath: /syzygy/config
+{{- end -}}

@@ -1,0 +1,249 @@
+{{- /* The pre-deploy Job and the post-deploy CronJob. They can be applied before or after the application's workloads. */ -}}
+{{- define "syzygy.jobs" -}}
+{{- include "syzygy.check" . -}}
+{{- $s := .Values.syzygy -}}
+{{- if and (or $s.preDeploy.enabled $s.postDeploy.enabled) (not $s.database.secret) -}}
+{{- fail "syzygy.database.secret is missing: set it to the name of the secret with the database URL" -}}
+{{- end -}}
+{{- if $s.preDeploy.enabled }}
+{{ include "syzygy.preDeploy" . }}
+{{- end }}
+{{- if $s.postDeploy.enabled }}
+---
+{{ include "syzygy.postDeploy" . }}
+{{- end }}
+{{- end -}}
+
+{{- define "syzygy.jobLabels" -}}
+app.kubernetes.io/name: syzygy-migrate
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- /* A list: the context, the name, the annotations. */ -}}
+{{- define "syzygy.metadata" -}}
+name: {{ index . 1 }}
+namespace: {{ (index . 0).Release.Namespace | quote }}
+labels:
+  {{- include "syzygy.jobLabels" (index . 0) | nindent 2 }}
+{{- with index . 2 }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{- define "syzygy.preDeploy" -}}
+{{- $s := .Values.syzygy -}}
+{{- /* The first cluster applies the migrations without waiting for the others. */ -}}
+{{- $args := concat (list "--pre-deploy" "--quorum=1") ($s.preDeploy.args | default list) -}}
+{{- $pod := include "syzygy.migratePod" (dict "context" . "args" $args "account" $s.jobs.serviceAccountName) -}}
+{{- $name := printf "%s-migrate-%s" (.Release.Name | trunc 24 | trimSuffix "-") ($pod | sha256sum | trunc 10) -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # Jobs are immutable, so each release needs a new name.
+  {{- include "syzygy.metadata" (list . $name $s.preDeploy.annotations) | nindent 2 }}
+spec:
+  # No ttlSecondsAfterFinished, because a GitOps controller would recreate the deleted Job.
+  backoffLimit: 6
+  podFailurePolicy:
+    rules:
+      # A retry cannot fix a usage error, an invalid plan or an indeterminate outcome.
+      - action: FailJob
+        onExitCodes:
+          containerName: syzygy-migrate
+          operator: In
+          values: [2, 65, 84]
+  template:
+    {{- $pod | nindent 4 }}
+{{- end -}}
+
+{{- define "syzygy.postDeploy" -}}
+{{- $s := .Values.syzygy -}}
+{{- /* The same name for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
+{{- $hash := list .Release.Name .Chart.Name $s.target $s.party | toJson | sha256sum | trunc 10 -}}
+{{- $name := printf "%s-after-%s" (.Release.Name | trunc 24 | trimSuffix "-") $hash -}}
+{{- $args := list "--post-deploy" "--vote" -}}
+{{- if $s.expect -}}
+{{- $parties := join "," $s.expect -}}
+{{- $args = concat $args (list (print "--quorum=" (splitList "," $parties | uniq | len)) (print "--expect=" $parties)) -}}
+{{- else -}}
+{{- $args = append $args (print "--quorum=" (int $s.regions)) -}}
+{{- end -}}
+{{- with include "syzygy.text" $s.postDeploy.hold -}}
+{{- $args = append $args (print "--hold=" .) -}}
+{{- end -}}
+{{- /* A longer wait is split into attempts of one minute, with a rollout check before each. */ -}}
+{{- $wait := include "syzygy.seconds" $s.postDeploy.timeout | atoi | max 1 -}}
+{{- $args = concat (append $args (printf "--timeout=%ds" (min $wait 60))) ($s.postDeploy.args | default list) -}}
+{{- $account := $s.jobs.serviceAccountName -}}
+{{- $rollout := $s.postDeploy.rollout -}}
+{{- if and $rollout.enabled (not $account) -}}
+{{- $account = $name -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "syzygy.metadata" (list . $name dict) | nindent 2 }}
+automountServiceAccountToken: false
+---
+{{ end -}}
+{{- if and $rollout.enabled $rollout.createRole -}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "syzygy.metadata" (list . $name dict) | nindent 2 }}
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- include "syzygy.metadata" (list . $name dict) | nindent 2 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $account }}
+---
+{{ end -}}
+# Votes once this cluster's rollout is complete. The run that finds the quorum reached and the release gate open applies the migrations.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "syzygy.metadata" (list . $name $s.postDeploy.annotations) | nindent 2 }}
+spec:
+  schedule: {{ $s.postDeploy.schedule | quote }}
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      # Removes a pod that never starts, which would block all later runs. A running migration continues for the grace period.
+      activeDeadlineSeconds: {{ add $wait 3600 }}
+      template:
+        {{- include "syzygy.migratePod" (dict "context" . "args" $args "account" $account "waitSeconds" $wait) | nindent 8 }}
+{{- end -}}
+
+{{- /* The pod that runs syzygy migrate. A dict: context, args, account and, only for the post-deploy pod, waitSeconds. */ -}}
+{{- define "syzygy.migratePod" -}}
+{{- $context := .context -}}
+{{- $s := $context.Values.syzygy -}}
+{{- $checksRollout := and .waitSeconds $s.postDeploy.rollout.enabled -}}
+metadata:
+  labels:
+    {{- merge (include "syzygy.jobLabels" $context | fromYaml) $s.jobs.podLabels | toYaml | nindent 4 }}
+  {{- with $s.jobs.podAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- with .account }}
+  serviceAccountName: {{ . }}
+  serviceAccount: {{ . }} # unless Helm owns this deprecated alias too, it restores the name after a rollback
+  {{- end }}
+  automountServiceAccountToken: false
+  restartPolicy: Never
+  terminationGracePeriodSeconds: {{ int $s.jobs.terminationGracePeriodSeconds }}
+  {{- with $s.imagePullSecrets }}
+  imagePullSecrets:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- with get $s.jobs $key }}
+  {{- dict $key . | toYaml | nindent 2 }}
+  {{- end }}
+  {{- end }}
+  securityContext:
+    fsGroup: 7410
+  initContainers:
+    {{- include "syzygy.copy" $context | nindent 4 }}
+    {{- range $s.jobs.extraContainers }}
+    {{- merge (dict "restartPolicy" "Always") . | list | toYaml | nindent 4 }}
+    {{- end }}
+  containers:
+    - name: syzygy-migrate
+      image: {{ include "syzygy.image" $context | quote }}
+      imagePullPolicy: {{ $s.image.pullPolicy }}
+      workingDir: /syzygy/config
+      command:
+        {{- if .waitSeconds }}
+        - bash
+        - -c
+        - |
+          {{- include "syzygy.script" (list $context "post-deploy.sh") | nindent 10 }}
+        - post-deploy
+        {{- end }}
+        - syzygy
+        - migrate
+        - {{ print "--dir=" (include "syzygy.directory" $context) | quote }}
+        {{- range .args }}
+        - {{ . | quote }}
+        {{- end }}
+      {{- if not .waitSeconds }}
+      # An upgrade deletes this Job. The hook delays SIGTERM until the migration ends, leaving the last minute for a rollback.
+      lifecycle:
+        preStop:
+          exec:
+            command:
+              - sleep
+              - {{ sub (int $s.jobs.terminationGracePeriodSeconds) 60 | quote }}
+      {{- end }}
+      env:
+        {{- include "syzygy.env" $context | nindent 8 }}
+        {{- include "syzygy.databaseEnv" $s.database | nindent 8 }}
+        {{- with .waitSeconds }}
+        - name: WAIT_SECONDS
+          value: {{ . | quote }}
+        {{- end }}
+        {{- if $checksRollout }}
+        - name: ROLLOUT_IMAGE
+          value: {{ tpl $s.migrations.image $context | quote }}
+        - name: ROLLOUT_SELECTOR
+          value: {{ $s.postDeploy.rollout.selector | quote }}
+        - name: ROLLOUT_NAMESPACE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.namespace
+        {{- if not (include "syzygy.imageVersion" $context) }}
+        - name: ROLLOUT_POD
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        {{- end }}
+        {{- end }}
+      resources:
+        {{- toYaml ($s.jobs.resources | default $s.resources) | nindent 8 }}
+      securityContext:
+        {{- include "syzygy.restricted" $context | nindent 8 }}
+      volumeMounts:
+        # For paths in preDeploy.args and postDeploy.args.
+        - name: syzygy-migrations
+          mountPath: /syzygy/migrations
+          readOnly: true
+        {{- include "syzygy.projectMounts" $context | nindent 8 }}
+        {{- with include "syzygy.clientMounts" $context }}{{ trim . | nindent 8 }}{{ end }}
+        {{- if $checksRollout }}
+        - name: syzygy-api-access
+          mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+          readOnly: true
+        {{- end }}
+  volumes:
+    {{- include "syzygy.commonVolumes" $context | nindent 4 }}
+    {{- if $checksRollout }}
+    # Mounted explicitly, so that the other containers do not get the token.
+    - name: syzygy-api-access
+      projected:
+        sources:
+          - serviceAccountToken:
+              path: token
+          - configMap:
+              name: kube-root-ca.crt
+    {{- end }}
+{{- end -}}
