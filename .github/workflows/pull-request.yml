@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          fetch-depth: 2 # the merge commit and its base
       - name: Restore the compiler cache and the test tools
         id: cache
         uses: actions/cache/restore@v4
@@ -40,6 +41,18 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           .ci/run
+      - name: Check whether the pull request affects Kubernetes
+        id: kubernetes
+        if: github.event_name == 'pull_request'
+        run: git diff --quiet HEAD^ HEAD -- deploy docs/kubernetes.md tests/e2e/kubernetes || echo changed=true >>"$GITHUB_OUTPUT"
+      - uses: mamba-org/setup-micromamba@v2
+        if: steps.kubernetes.outputs.changed
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Test the charts on a real API server
+        if: steps.kubernetes.outputs.changed
+        run: ./dev check kubernetes
       - name: Save the caches, even after a failure
         if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
         uses: actions/cache/save@v4

@@ -43,6 +43,14 @@ jobs:
           grep -qx "## $(./dev version)" CHANGELOG.md || { echo "CHANGELOG.md has no heading '## $(./dev version)'"; exit 1; }
       - name: Every test
         run: ./dev test
+      - uses: mamba-org/setup-micromamba@v2
+        if: runner.arch == 'X64'
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Test the charts on a real API server
+        if: runner.arch == 'X64'
+        run: ./dev check kubernetes
       - name: Build the packages, and try each in an empty system
         run: ./dev check package
       - uses: actions/upload-artifact@v4

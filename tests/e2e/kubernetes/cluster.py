@@ -1,0 +1,188 @@
+"""A Kubernetes control plane on the loopback interface: etcd, kube-apiserver and the controller manager, from $SYZYGY_TEST_KUBERNETES.
+
+It enforces Pod Security `restricted` and RBAC. There is no scheduler or kubelet: a test changes a pod's state with the methods of Namespace.
+"""
+
+import base64
+import json
+import os
+import secrets
+import signal
+import subprocess
+from pathlib import Path
+
+from tests.e2e.support.charts import Manifest
+from tests.e2e.support.processes import BOUND, Process, ScratchDirectory, free_port, wait_until
+
+_STARTUP_SECONDS = 5 * BOUND
+_CONTROLLERS = (
+    "deployment,replicaset,statefulset,daemonset,job,cronjob,garbagecollector,resourcequota,serviceaccount,root-ca-cert-publisher"
+)
+_POD_SECURITY = {
+    "apiVersion": "pod-security.admission.config.k8s.io/v1",
+    "kind": "PodSecurityConfiguration",
+    "defaults": {"enforce": "restricted"},
+}
+_ADMISSION = {
+    "apiVersion": "apiserver.config.k8s.io/v1",
+    "kind": "AdmissionConfiguration",
+    "plugins": [{"name": "PodSecurity", "configuration": _POD_SECURITY}],
+}
+
+
+class Cluster:
+    """Starts at construction. close() stops it and deletes its data."""
+
+    def __init__(self) -> None:
+        self.bin = Path(os.environ["SYZYGY_TEST_KUBERNETES"]).resolve()
+        self._scratch = ScratchDirectory("kubernetes")
+        self._path = Path(self._scratch.path)
+        self._processes: list[Process] = []
+        self._port = free_port()
+        token = secrets.token_hex(16)
+        self.kubeconfig = self.kubeconfig_for(token)
+        try:
+            self._start(token)
+        except BaseException:
+            self.close()
+            raise
+
+    def _start(self, token: str) -> None:
+        etcd, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        key, tokens, admission = (self._path / name for name in ("accounts.key", "tokens.csv", "admission.json"))
+        subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
+        tokens.write_text(f"{token},admin,admin,system:masters\n")
+        admission.write_text(json.dumps(_ADMISSION))
+        self._run(
+            "etcd",
+            f"--data-dir={self._path}/etcd",
+            f"--listen-client-urls={etcd}",
+            f"--advertise-client-urls={etcd}",
+            f"--listen-peer-urls={peer}",
+            f"--initial-advertise-peer-urls={peer}",
+            f"--initial-cluster=default={peer}",
+        )
+        self._run(
+            "kube-apiserver",
+            f"--etcd-servers={etcd}",
+            "--bind-address=127.0.0.1",
+            "--advertise-address=127.0.0.1",
+            f"--secure-port={self._port}",
+            "--permit-address-sharing",  # free_port() keeps the port bound
+            f"--cert-dir={self._path}",
+            "--endpoint-reconciler-type=none",
+            "--service-cluster-ip-range=10.96.0.0/16",
+            "--authorization-mode=RBAC",
+            f"--token-auth-file={tokens}",
+            f"--admission-control-config-file={admission}",
+            "--service-account-issuer=test",
+            f"--service-account-key-file={key}",
+            f"--service-account-signing-key-file={key}",
+        )
+        self._wait_for("get", "--raw=/readyz")
+        self._run(
+            "kube-controller-manager",
+            f"--kubeconfig={self.kubeconfig}",
+            "--secure-port=0",
+            "--leader-elect=false",
+            f"--controllers={_CONTROLLERS}",
+        )
+        self._wait_for("get", "serviceaccount", "default")
+
+    def _run(self, program: str, *flags: str) -> None:
+        self._processes.append(Process([str(self.bin / program), *flags], f"{self._path}/{program}.log", env={"PATH": os.environ["PATH"]}))
+
+    def _wait_for(self, *arguments: str) -> None:
+        def succeeds() -> bool:
+            for process in self._processes:
+                assert process.running(), process.output()
+            try:
+                return bool(self.kubectl(*arguments))
+            except ValueError:
+                return False
+
+        wait_until(f"kubectl {' '.join(arguments)} succeeds", succeeds, _STARTUP_SECONDS)
+
+    def kubeconfig_for(self, token: str) -> str:
+        """Writes a kubeconfig for this cluster and returns its path."""
+        server = {"server": f"https://127.0.0.1:{self._port}", "certificate-authority": f"{self._path}/apiserver.crt"}
+        config = {
+            "clusters": [{"name": "test", "cluster": server}],
+            "users": [{"name": "test", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+            "current-context": "test",
+        }
+        file = self._path / f"kubeconfig-{secrets.token_hex(4)}"
+        file.touch(0o600)
+        file.write_text(json.dumps({"apiVersion": "v1", "kind": "Config", **config}))
+        return str(file)
+
+    def kubectl(self, *arguments: str, stdin: Manifest | None = None) -> str:
+        """Raises ValueError if kubectl fails."""
+        command = [str(self.bin / "kubectl"), f"--kubeconfig={self.kubeconfig}", *arguments]
+        env = {"HOME": str(self._path)}
+        done = subprocess.run(command, input=json.dumps(stdin), capture_output=True, text=True, timeout=BOUND, env=env)
+        if done.returncode:
+            raise ValueError(done.stderr)
+        return done.stdout
+
+    def close(self) -> None:
+        for process in reversed(self._processes):
+            process.stop(signal.SIGKILL)
+        self._scratch.close()
+
+
+class Namespace:
+    def __init__(self, cluster: Cluster, name: str) -> None:
+        self.cluster, self.name = cluster, name
+
+    def create(self) -> "Namespace":
+        """Creates the namespace with a quota, which rejects containers without resource requests."""
+        self.kubectl("create", "namespace", self.name)
+        self.kubectl("create", "quota", "requests", "--hard=requests.cpu=100,requests.memory=100Gi")
+        wait_until("the quota is active", lambda: self.get("quota", "requests")["status"] and self.items("serviceaccounts"))
+        return self
+
+    def kubectl(self, *arguments: str, stdin: Manifest | None = None) -> str:
+        return self.cluster.kubectl("--namespace", self.name, *arguments, stdin=stdin)
+
+    def get(self, *arguments: str) -> Manifest:
+        found: Manifest = json.loads(self.kubectl("get", *arguments, "--output=json"))
+        return found
+
+    def items(self, kind: str, selector: str = "") -> list[Manifest]:
+        return list(self.get(kind, f"--selector={selector}")["items"])
+
+    def secrets(self) -> dict[str, dict[str, str]]:
+        return {
+            secret["metadata"]["name"]: {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}
+            for secret in self.items("secrets")
+        }
+
+    def new_pod(self, selector: str) -> Manifest:
+        """Waits for an unscheduled pod that matches `selector`, and assigns it to a node."""
+        try:
+            pod: Manifest = wait_until(
+                f"a pod with {selector} is created",
+                lambda: [pod for pod in self.items("pods", selector) if "nodeName" not in pod["spec"]],
+            )[0]
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.kubectl('get', 'events')}") from None
+        binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": pod["metadata"]["name"]}, "target": {"name": "node"}}
+        self.kubectl("create", "--filename=-", stdin=binding)
+        return pod
+
+    def set_status(self, kind: str, name: str, status: Manifest) -> None:
+        self.kubectl("patch", kind, name, "--subresource=status", "--type=merge", "--patch", json.dumps({"status": status}))
+
+    def mark_ready(self, pod: Manifest) -> None:
+        self.set_status("pod", pod["metadata"]["name"], {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+
+    def wait_until_terminating(self, pod: Manifest) -> int:
+        """Returns the grace period in seconds."""
+        name = pod["metadata"]["name"]
+        return int(wait_until(f"{name} is terminating", lambda: self.get("pod", name)["metadata"].get("deletionGracePeriodSeconds")))
+
+    def remove(self, pod: Manifest) -> None:
+        """Deletes the pod as a kubelet does once its containers have stopped."""
+        self.kubectl("delete", "pod", pod["metadata"]["name"], "--force", "--grace-period=0")

@@ -1,0 +1,312 @@
+"""Installs, upgrades and rolls back the charts on a real API server. Run by ./dev check kubernetes."""
+
+import os
+import re
+import sqlite3
+import subprocess
+import unittest
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from tests.e2e.kubernetes.cluster import Cluster, Namespace
+from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
+from tests.e2e.support.daemon import Daemon
+from tests.e2e.support.pod import Pod
+from tests.e2e.support.processes import BOUND, ScratchDirectory, listens, wait_until
+from tests.e2e.support.site import nobody
+from tests.e2e.support.tools import helm
+
+APPLICATION = "app.kubernetes.io/name=orders"
+MIGRATE = "app.kubernetes.io/name=syzygy-migrate"
+DAEMON = "app.kubernetes.io/name=syzygyd"
+DIGEST = "sha256:" + "ab" * 32
+V1 = {"migrations/0001_users.sql": "CREATE TABLE users (id int, email text);"}
+V2 = {**V1, "migrations/0002_email.sql": "ALTER TABLE users DROP COLUMN email;"}
+
+cluster: Cluster
+charts: Charts
+
+
+def setUpModule() -> None:
+    global cluster, charts
+    cluster = Cluster()
+    unittest.addModuleCleanup(cluster.close)
+    charts = Charts(cluster.kubeconfig)
+    unittest.addModuleCleanup(charts.scratch.close)
+
+
+def shell(script: str) -> None:
+    """Runs commands from the documentation or from an error message, beside a copy of deploy/helm."""
+    env = {**charts.env, "PATH": f"{cluster.bin}:{os.path.dirname(helm())}:{os.environ['PATH']}"}
+    done = subprocess.run(["bash", "-ec", script], cwd=charts.scratch.path, env=env, capture_output=True, text=True, timeout=5 * BOUND)
+    assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
+
+
+class ClusterTest(unittest.TestCase):
+    def new_namespace(self) -> Namespace:
+        return Namespace(cluster, self._testMethodName.replace("_", "-")[:60].strip("-")).create()
+
+    def new_database(self) -> str:
+        scratch = ScratchDirectory("database")
+        self.addCleanup(scratch.close)
+        return f"{scratch.path}/orders.db"
+
+
+class DocumentationTest(ClusterTest):
+    def test_the_documented_installation_works_across_namespaces(self) -> None:
+        shell("".join(re.findall(r"(?ms)^```sh\n(.*?)^```$", Path(ROOT, "docs", "kubernetes.md").read_text())))
+        home, shop = Namespace(cluster, "syzygy"), Namespace(cluster, "shop")
+        grpc = nobody()
+        loopback = {"0.0.0.0:7410": nobody(), "0.0.0.0:7411": grpc}
+        daemon = self.enterContext(closing(Pod(home.new_pod(DAEMON)["spec"], {}, home.secrets(), replace=loopback))).start()
+        wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
+        self.assertTrue(daemon.running(), daemon.output())
+
+        secrets = shop.secrets()
+        secrets["orders-database"]["url"] = f"sqlite://{self.new_database()}"
+        application = shop.new_pod(APPLICATION)["spec"]
+        (address,) = [variable["value"] for variable in application["initContainers"][-1]["env"] if variable["name"] == "SYZYGY_DAEMON"]
+        service = home.get("service", "syzygyd")
+        self.assertIn(address, [f"syzygyd.syzygy.svc:{port['port']}" for port in service["spec"]["ports"]])
+        env = {"SYZYGY_DAEMON": grpc, "SYZYGY_SERVER_NAME": address.split(":")[0]}  # there is no cluster DNS
+        (job,) = [job for job in shop.items("jobs") if "ownerReferences" not in job["metadata"]]
+        job_spec = shop.new_pod(f"job-name={job['metadata']['name']}")["spec"]
+        migrate = self.enterContext(closing(Pod(job_spec, V1, secrets, env))).start()
+        self.assertEqual(migrate.wait(BOUND), 0, migrate.output())
+        pod = self.enterContext(closing(Pod(application, V1, secrets, env)))
+        pod.start()
+        self.assertIn("reported", pod.processes["syzygy-sidecar"].output())
+
+    def test_the_plain_manifests_apply_to_any_namespace(self) -> None:
+        namespace = self.new_namespace()
+        namespace.kubectl("apply", "--filename", os.path.join(ROOT, "deploy", "kubernetes"))
+        for selector in (DAEMON, APPLICATION, MIGRATE):
+            namespace.new_pod(selector)
+        self.assertEqual(len(namespace.items("cronjobs")), 1)
+
+
+class DaemonTest(ClusterTest):
+    def setUp(self) -> None:
+        self.namespace = self.new_namespace()
+
+    def upgrade(self, **values: Any) -> None:
+        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "syzygyd", "syzygyd", values=values)
+
+    def upgrade_after_following_the_hint(self, **values: Any) -> None:
+        with self.assertRaisesRegex(ValueError, "rerun the upgrade") as refused:
+            self.upgrade(**values)
+        shell("\n".join(re.findall(r"(?m)^  (kubectl .*)$", str(refused.exception))))
+        self.upgrade(**values)
+
+    def replace(self, pod: Manifest) -> Manifest:
+        self.namespace.mark_ready(pod)
+        self.namespace.wait_until_terminating(pod)
+        self.namespace.remove(pod)
+        return self.namespace.new_pod(DAEMON)
+
+    def test_upgrade_and_roll_back_the_daemon(self) -> None:
+        self.upgrade()
+        first = self.namespace.new_pod(DAEMON)
+        self.upgrade(image={"tag": f"0.1.0@{DIGEST}"}, config={"text": 'linger = "30m"'}, serviceAccount={"create": True})
+        second = self.replace(first)
+        self.assertTrue(second["spec"]["containers"][0]["image"].endswith(f":0.1.0@{DIGEST}"))
+        self.assertEqual(second["spec"]["serviceAccountName"], "syzygyd")
+        charts.helm("--namespace", self.namespace.name, "rollback", "syzygyd")
+        self.assertEqual(self.replace(second)["spec"]["containers"], first["spec"]["containers"])
+
+    def test_grow_the_volume(self) -> None:
+        cluster.kubectl(
+            "create",
+            "--filename=-",
+            stdin={
+                "apiVersion": "storage.k8s.io/v1",
+                "kind": "StorageClass",
+                "metadata": {"name": "expandable"},
+                "provisioner": "example.com/none",
+                "allowVolumeExpansion": True,
+            },
+        )
+        self.upgrade(store={"storageClass": "expandable", "size": "1024Mi"})
+        pod = self.namespace.new_pod(DAEMON)
+        self.namespace.set_status("pvc", "state-syzygyd-0", {"phase": "Bound"})
+        self.upgrade(store={"storageClass": "expandable", "size": "1024Mi"})  # the API server stores this as 1Gi
+        self.upgrade_after_following_the_hint(store={"storageClass": "expandable", "size": "2Gi"})
+        self.assertEqual(self.namespace.get("pvc", "state-syzygyd-0")["spec"]["resources"]["requests"]["storage"], "2Gi")
+        self.assertEqual([one["metadata"]["uid"] for one in self.namespace.items("pods")], [pod["metadata"]["uid"]])
+
+    def test_change_to_a_shared_store(self) -> None:
+        self.upgrade()
+        self.upgrade_after_following_the_hint(store={"kind": "shared", "address": "postgresql://db.example.com/syzygy"}, replicas=2)
+        for _ in range(2):
+            self.assertNotIn("state", [volume["name"] for volume in self.namespace.new_pod(DAEMON)["spec"]["volumes"]])
+
+
+class ApplicationTest(ClusterTest):
+    def setUp(self) -> None:
+        self.namespace = self.new_namespace()
+        self.daemon = self.enterContext(closing(Daemon()))
+        self.database = self.new_database()
+        self.fields = {"metadata.namespace": self.namespace.name}  # the downward API of the CronJob's pod
+        self.secrets = {"orders-database": {"url": f"sqlite://{self.database}"}}
+
+    def values(self, image: str, **settings: Any) -> Manifest:
+        post_deploy = {"hold": 0, "schedule": "0 0 29 2 *", **settings.pop("postDeploy", {})}
+        syzygy = {"regions": 1, "daemon": {"address": self.daemon.grpc, "secret": ""}, "postDeploy": post_deploy, **settings}
+        return {"image": image, "replicas": 1, "syzygy": syzygy}
+
+    def upgrade(self, image: str, **settings: Any) -> None:
+        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", values=self.values(image, **settings))
+
+    def install_v1_and_upgrade(self, **settings: Any) -> None:
+        """Leaves a complete rollout of orders:2 with its post-deploy migration pending."""
+        self.migrate_to_v1()
+        self.upgrade("orders:2", **settings)
+        self.namespace.mark_ready(self.namespace.new_pod(APPLICATION))
+        self.namespace.kubectl("rollout", "status", "deployment/orders")
+
+    def migrate_to_v1(self) -> None:
+        job = of_kind(charts.render("orders", "example", values=self.values("orders:1")), "Job")
+        with closing(Pod(pod_of(job), V1, self.secrets)) as pod:
+            self.assertEqual(pod.start().wait(BOUND), 0)
+
+    def run_cron_job(self, code: int = 0) -> str:
+        """Runs the CronJob's containers once, with the permissions of its service account. Returns the log."""
+        (cron_job,) = self.namespace.items("cronjobs")
+        spec = pod_of(cron_job)
+        token = self.namespace.kubectl("create", "token", spec.get("serviceAccountName", "default")).strip()
+        env = {"KUBECONFIG": cluster.kubeconfig_for(token), "PATH": f"{cluster.bin}:{os.environ['PATH']}"}
+        for variable in spec["containers"][0]["env"]:
+            if field := variable.get("valueFrom", {}).get("fieldRef"):
+                env[variable["name"]] = self.fields[field["fieldPath"]]
+        with closing(Pod(spec, V2, self.secrets, env)) as pod:
+            process = pod.start()
+            self.assertEqual(process.wait(), code, process.output())
+            return process.output()
+
+    def has_email(self) -> bool:
+        with closing(sqlite3.connect(self.database)) as database:
+            return "email" in [row[1] for row in database.execute("PRAGMA table_info(users)")]
+
+    def assert_no_vote(self, reason: str, code: int = 0) -> None:
+        """Runs the CronJob until it gives this reason, because the controllers update the status asynchronously."""
+        logs: list[str] = []
+
+        def gives_the_reason() -> bool:
+            logs.append(self.run_cron_job(code))
+            self.assertTrue(self.has_email(), logs[-1])
+            return bool(re.search(reason, logs[-1]))
+
+        try:
+            wait_until(f"the log has {reason!r}", gives_the_reason)
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{logs[-1:]}") from None
+
+    def assert_applies(self) -> None:
+        wait_until("the column is dropped", lambda: "applied 0002_email" in self.run_cron_job())
+        self.assertFalse(self.has_email())
+
+    def create(self, kind: str, name: str, image: str) -> None:
+        """Creates a pod or a workload without Syzygy's containers."""
+        deployment = of_kind(charts.render("orders", "example", values=self.values("orders:1")), "Deployment")
+        spec = {key: pod_of(deployment)[key] for key in ("containers", "securityContext")}
+        spec["containers"][0]["image"] = image
+        labels = {"app": name}
+        if kind != "Pod":
+            spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": spec}}
+        manifest = {"apiVersion": "v1" if kind == "Pod" else "apps/v1", "kind": kind, "metadata": {"name": name, "labels": labels}}
+        self.namespace.kubectl("create", "--filename=-", stdin={**manifest, "spec": spec})
+
+    def test_the_first_release_votes_after_the_last_old_pod(self) -> None:
+        """The old pod has no sidecar and another image repository, so only its Deployment identifies it."""
+        self.migrate_to_v1()
+        disabled = {"enabled": False}
+        self.upgrade("legacy:1", wait=disabled, sidecar=disabled, preDeploy=disabled, postDeploy=disabled)
+        old = self.namespace.new_pod(APPLICATION)
+        self.namespace.mark_ready(old)
+
+        self.upgrade("orders:2")
+        new = self.namespace.new_pod(APPLICATION)
+        self.assert_no_vote(r"Deployment/orders needs 1 replicas and has 2 \(1 updated, 1 available\)")
+        self.namespace.mark_ready(new)
+        self.namespace.wait_until_terminating(old)
+        self.namespace.kubectl("rollout", "status", "deployment/orders")
+        self.assert_no_vote(f"pod {old['metadata']['name']} is still terminating")
+        self.namespace.remove(old)
+        self.assert_applies()
+
+    def test_the_check_covers_every_workload_of_the_image(self) -> None:
+        self.install_v1_and_upgrade()
+        self.create("Deployment", "unrelated", "orders-docs:1")
+        self.create("StatefulSet", "worker", "orders:1")
+        self.assert_no_vote("StatefulSet/worker is configured for another release")
+        self.namespace.kubectl("delete", "statefulset", "worker", "--cascade=foreground")
+        self.create("StatefulSet", "worker", "orders:2")
+        worker = self.namespace.new_pod("app=worker")
+        self.assert_no_vote(r"StatefulSet/worker needs 1 replicas and has 1 \(1 updated, 0 available\)")
+        self.create("Pod", "console", "orders:1")
+        self.create("DaemonSet", "agent", "orders:2")
+        self.namespace.mark_ready(worker)
+        self.assert_no_vote("pod console runs another release")
+        self.namespace.set_status("pod", "console", {"phase": "Succeeded"})
+        self.assert_applies()
+
+    def test_a_cron_job_ahead_of_its_deployment_does_not_vote(self) -> None:
+        self.install_v1_and_upgrade()
+        (cron_job,) = self.namespace.items("cronjobs")
+        self.namespace.kubectl("set", "env", f"cronjob/{cron_job['metadata']['name']}", "SYZYGY_RELEASE=3")
+        self.assert_no_vote("Deployment/orders is configured for another release")
+
+    def test_a_push_to_latest_is_not_a_rollout(self) -> None:
+        def pulled(pod: Manifest, digest: str) -> None:
+            status = {"name": "syzygy-migrations", "image": "orders:latest", "imageID": f"orders@{digest}"}
+            self.namespace.set_status("pod", pod["metadata"]["name"], {"initContainerStatuses": [status]})
+
+        self.migrate_to_v1()
+        self.upgrade("orders:latest", release="v2")
+        application, voter = self.namespace.new_pod(APPLICATION), self.namespace.new_pod(MIGRATE)
+        self.fields["metadata.name"] = voter["metadata"]["name"]
+        self.namespace.mark_ready(application)
+        pulled(application, DIGEST)
+        self.assert_no_vote("digest of orders:latest is not known yet")
+        pulled(voter, "sha256:" + "cd" * 32)
+        self.assert_no_vote(f"pod {application['metadata']['name']} does not run the image that orders:latest now names")
+        pulled(voter, DIGEST)
+        self.assert_applies()
+
+    def test_a_check_that_sees_nothing_fails(self) -> None:
+        self.install_v1_and_upgrade(postDeploy={"rollout": {"selector": "app=typo"}})
+        self.assert_no_vote("cannot check the rollout", code=1)
+        self.create("Pod", "typo", "orders:2")
+        self.assert_no_vote("pod typo is not ready")
+        self.upgrade("orders:2", postDeploy={"rollout": {"createRole": False}})
+        wait_until("the role is gone", lambda: not self.namespace.items("roles"))
+        self.assert_no_vote("forbidden", code=1)
+        self.upgrade("orders:2", postDeploy={"rollout": {"enabled": False}})
+        self.assert_applies()
+
+    def test_upgrade_and_roll_back_during_a_migration(self) -> None:
+        every_minute = {"schedule": "* * * * *"}
+        self.upgrade("orders:1", postDeploy=every_minute)
+        (job,) = [job for job in self.namespace.items("jobs") if "ownerReferences" not in job["metadata"]]
+        migrating = self.namespace.new_pod(f"job-name={job['metadata']['name']}")
+        self.namespace.mark_ready(migrating)
+        (active,) = wait_until("the CronJob starts a Job", lambda: self.namespace.items("cronjobs")[0]["status"].get("active"), 3 * BOUND)
+        voting = self.namespace.new_pod(f"job-name={active['name']}")
+        self.namespace.mark_ready(voting)
+
+        self.upgrade("orders:2", postDeploy=every_minute)
+        grace_period = self.namespace.wait_until_terminating(migrating)
+        self.assertEqual(grace_period, 86400)
+        self.assertEqual(migrating["spec"]["containers"][0]["lifecycle"]["preStop"]["exec"]["command"], ["sleep", str(grace_period - 60)])
+
+        charts.helm("--namespace", self.namespace.name, "rollback", "orders")
+        self.namespace.new_pod(f"job-name={job['metadata']['name']}")
+        (cron_job,) = self.namespace.items("cronjobs")
+        self.assertEqual(pod_of(cron_job)["initContainers"][0]["image"], "orders:1")
+        self.assertEqual([one["uid"] for one in cron_job["status"]["active"]], [active["uid"]])
+        self.assertNotIn("deletionTimestamp", self.namespace.get("pod", voting["metadata"]["name"])["metadata"])
+
+
+if __name__ == "__main__":
+    unittest.main()
