@@ -135,16 +135,12 @@ TEST_F(OneMessage, ACommitThatCannotBeFlushedIsLost) {
 }
 
 TEST_F(OneMessage, ATransactionOfTheFileIsRetriedAsAWhole) {
-  value("create table a (id int); create table log (id int)");
-  value("begin; lock a; prepare transaction '" + database_ + "'");
-  const std::jthread releases([&] {
-    eventually([&] { return heard_.count(Progress::Kind::kLockTimeout) >= 1; });
-    value("commit prepared '" + database_ + "'");
-  });
-  EXPECT_EQ(
-      text(applied("0001", "begin; insert into log values (1); insert into a values (1); commit", {.atomic = false})),
-      "applied");
-  EXPECT_EQ(value("select count(*) from log"), "1");
+  value("create table a (id int); create table log (id serial)");
+  const auto blocker = holding("lock a", "(select last_value from log_id_seq) > 1");
+  EXPECT_EQ(text(applied("0001", "begin; insert into log default values; insert into a values (1); commit",
+                         {.atomic = false})),
+            "applied");
+  EXPECT_EQ(value("select count(*) || ' ' || (min(id) > 1) from log"), "1 true");
 }
 
 TEST_F(OneMessage, TheHistoryBelongsToOneSchemaUnlessThatWasMoved) {
