@@ -314,8 +314,10 @@ Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::str
   }
   std::map<std::string, std::vector<std::string>> values;
   for (const auto& [key, node] : table) {
-    const std::string name(key.str());
+    std::string name(key.str());
     const std::string where = fmt::format("{}:{}: {}", path, node.source().begin.line, printable(name));
+    std::ranges::replace(name, '_', '-');
+    if (values.contains(name)) return bad(where + " is set twice, with dashes and with underscores. Remove one.");
     if (name == "notify") {
       const toml::array* tables = node.as_array();
       for (std::size_t i = 0; tables != nullptr && i < tables->size(); ++i) {
@@ -473,29 +475,34 @@ Exit codes: 0 moved; 2 usage; 65 damaged or of a newer version; 69 a store canno
   return flags;
 }
 
-// False: the file is of the old kind, one token or two without names.
-Result<bool> read_identities(Config& config, const std::string& text) {
-  std::istringstream all(text);
-  bool any = false;
-  for (std::string line; std::getline(all, line);) {
-    const auto begin = line.find_first_not_of(" \t\r");
-    const auto end = line.find_last_not_of(" \t\r");
-    any = any || (begin != std::string::npos && access::is_entry(line.substr(begin, end + 1 - begin)));
+Result<void> read_tokens(Config& config) {
+  const std::string path = printable(config.token_file, 200);
+  const auto unusable = [&](const std::string& why) {
+    return bad(
+        fmt::format("{}: {}. Add a token with `syzygyd token add`, or write one line of 16 to 4096 printable "
+                    "characters without spaces (`openssl rand -hex 32`).",
+                    path, why));
+  };
+  const auto bytes = read_file(config.token_file, "token file");
+  if (!bytes) return std::unexpected(bytes.error());
+  const auto text = as_written(*bytes);
+  if (!text) return unusable("the file " + text.error());
+  const auto file = access::read_token_file(*text);
+  if (!file) return unusable(file.error().message);
+  if (file->credentials.empty()) {
+    return unusable("the file has no token" + (file->warnings.empty() ? "" : "; " + file->warnings.front()));
   }
-  if (!any) return false;
-  const auto lines = access::read_entries(text);
-  if (!lines) return bad(fmt::format("{}: {}.", printable(config.token_file, 200), lines.error().message));
   config.token.clear();
   bool certificates = false;
-  for (const std::string& line : *lines) {
+  for (const std::string& line : file->credentials) {
     config.token += (config.token.empty() ? "" : "\n") + line;
     certificates = certificates || (access::is_entry(line) && access::read_entry(line)->by_certificate());
   }
   if (certificates && config.tls_client_ca_file.empty()) {
-    return bad(fmt::format("{} knows clients by their certificates: say who signs them, with --tls-client-ca.",
-                           printable(config.token_file, 200)));
+    return bad(fmt::format("{} knows clients by their certificates: say who signs them, with --tls-client-ca.", path));
   }
-  return true;
+  config.token_warnings = file->warnings;
+  return {};
 }
 
 // `syzygyd token ...`.
@@ -554,36 +561,7 @@ Result<void> read_secrets(Config& config) {
   if (!config.tls_client_ca_file.empty() && !config.tls) {
     return bad("--tls-client-ca needs --tls-cert and --tls-key: without TLS no client shows a certificate.");
   }
-  if (!config.token_file.empty()) {
-    auto token = read_file(config.token_file, "token file");
-    if (!token) return std::unexpected(token.error());
-    std::string tokens;
-    std::size_t count = 0;
-    const std::string written = as_written(*token).value_or("");
-    if (auto entries = read_identities(config, written); !entries) {
-      return std::unexpected(entries.error());
-    } else if (*entries) {
-      return {};
-    }
-    std::istringstream lines(written);
-    for (std::string line; std::getline(lines, line);) {
-      line.erase(line.find_last_not_of(" \t\r") + 1);
-      if (line.empty()) continue;
-      if (!access::is_plain_token(line) || ++count > access::kTokensOfOneName) {
-        tokens.clear();
-        break;
-      }
-      tokens += (tokens.empty() ? "" : "\n") + line;
-    }
-    if (tokens.empty()) {
-      return bad(
-          fmt::format("The token in {} must be one line of 16 to 4096 printable characters without spaces, or two such "
-                      "lines while one token replaces the other; `openssl rand -hex 32` makes a good one.",
-                      printable(config.token_file, 200)));
-    }
-    config.token = std::move(tokens);
-  }
-  return {};
+  return config.token_file.empty() ? Result<void>{} : read_tokens(config);
 }
 
 Parsed parse(int argc, const char* const* argv, const Environment& environment) {

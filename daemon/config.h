@@ -38,6 +38,7 @@ struct Config {
   std::string token_file;
   std::optional<transport::Tls> tls;  // read from those files
   std::string token;                  // the lines of its file that count (access/credentials.h)
+  std::vector<std::string> token_warnings;
   bool insecure_listen = false;
   std::vector<std::string> allowed_hosts;
 

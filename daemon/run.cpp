@@ -111,6 +111,7 @@ class Daemon {
   explicit Daemon(const Config& config) : config_(config) {}
 
   Result<void> start() {
+    warn_about_tokens();
     const rlim_t descriptors = raise_descriptors();
     connections_ = std::make_shared<transport::Connections>();
     auto store = open_store(config_.store);
@@ -216,6 +217,10 @@ class Daemon {
     fresh.token_file = config_.token_file;
     const auto read = read_secrets(fresh);
     std::string trouble = read ? "" : read.error().message;
+    if (read && fresh.token_warnings != config_.token_warnings) {
+      config_.token_warnings = fresh.token_warnings;
+      warn_about_tokens();
+    }
     const bool tls_changed =
         read && fresh.tls &&
         (fresh.tls->certificate_chain != config_.tls->certificate_chain ||
@@ -267,6 +272,12 @@ class Daemon {
   }
 
  private:
+  void warn_about_tokens() const {
+    for (const std::string& text : config_.token_warnings) {
+      log::warning("token file: " + text, {{"file", config_.token_file}});
+    }
+  }
+
   // What is there before anything moves, so that only news is told.
   Result<void> know_targets() {
     std::string after;

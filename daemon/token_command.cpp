@@ -1,9 +1,7 @@
 #include "daemon/token_command.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -19,6 +17,7 @@
 #include "base/shell.h"
 #include "base/written.h"
 #include "daemon/config.h"
+#include "daemon/file_update.h"
 
 namespace syzygy::daemon {
 namespace {
@@ -26,10 +25,6 @@ namespace {
 int refuse(const std::string& why) {
   fmt::print(stderr, "syzygyd: {}\n", why);
   return kExitUsage;
-}
-
-std::string not_written(const std::string& path) {
-  return fmt::format("Cannot write {}: {}.", printable(path, 200), std::system_category().message(errno));
 }
 
 // A line as it stands, and what it says; comments and tokens of the old kind say nothing.
@@ -58,8 +53,8 @@ Result<std::vector<FileLine>> lines_in(const std::string& path) {
   std::istringstream rest(*text);
   for (std::string line; std::getline(rest, line);) {
     FileLine& one = lines.emplace_back(FileLine{line, std::nullopt});
-    if (!access::is_entry(line)) continue;
-    if (auto entry = access::read_entry(line)) one.entry = *std::move(entry);
+    if (access::kind_of_line(access::trimmed_line(line)) != access::LineKind::kEntry) continue;
+    if (auto entry = access::read_entry(access::trimmed_line(line))) one.entry = *std::move(entry);
   }
   return lines;
 }
@@ -69,35 +64,21 @@ bool is_token_of(const FileLine& line, const std::string& name) {
   return bears(line, name) && !line.entry->by_certificate();
 }
 
-// Whole or not at all, with the owner and the rights that the file had.
-bool replace_file(const std::string& path, const std::string& content) {
-  const std::string temporary = path + ".new";
-  struct stat about{};
-  const bool known = ::stat(path.c_str(), &about) == 0;
-  const int file =
-      ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, known ? 0600 : 0644);
-  if (file < 0) return false;
-  bool ok = ::write(file, content.data(), content.size()) == std::ssize(content);
-  if (known)
-    ok = ok && (::fchown(file, about.st_uid, about.st_gid) == 0 || errno == EPERM) &&
-         ::fchmod(file, about.st_mode & 07777U) == 0;
-  ok = ok && ::fsync(file) == 0;
-  ok = ::close(file) == 0 && ok && ::rename(temporary.c_str(), path.c_str()) == 0;
-  if (!ok) {
-    const int why = errno;
-    (void)::unlink(temporary.c_str());
-    errno = why;
-  }
-  return ok;
-}
-
 std::string joined(const std::vector<FileLine>& lines) {
   std::string text;
   for (const FileLine& line : lines) text += line.text + "\n";
   return text;
 }
 
-int add(const TokenCommand& command, std::vector<FileLine> lines) {
+void print_warnings(const TokenCommand& command, const access::TokenFile& file) {
+  for (const std::string& text : file.warnings) {
+    fmt::print(stderr, "syzygyd: warning: {}: {}.\n", printable(command.file, 200), text);
+  }
+}
+
+int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& update) {
+  if (auto ok = check_name("identity", command.name); !ok) return refuse(ok.error().message + ".");
+  if (command.name.starts_with('#')) return refuse("A name cannot begin with #, which starts a comment in the file.");
   const auto before = std::ranges::find_if(lines, [&](const FileLine& l) { return bears(l, command.name); });
   const auto kept = [&](const std::string& given, const std::string& had) { return given.empty() ? had : given; };
   std::string role, targets;
@@ -126,16 +107,19 @@ int add(const TokenCommand& command, std::vector<FileLine> lines) {
   const std::string proof = token.empty() ? "cert:" + command.certificate : access::proof_of(token);
   const std::string line = fmt::format("{} {} {} {}", command.name, role, targets, proof);
   const auto entry = access::read_entry(line);
-  if (!entry || entry->identity->name != command.name || access::to_line(*entry) != line) {
+  if (!entry || entry->identity->name != command.name || access::to_line(*entry) != line ||
+      line.find_first_of("\r\n") != std::string::npos) {
     return refuse(
         "A name has no blanks; --targets are patterns separated by commas, without blanks (* stands for any text).");
   }
   lines.push_back({line, *entry});
-  if (const auto whole = access::read_entries(joined(lines)); !whole) {
+  const auto whole = access::read_token_file(joined(lines));
+  if (!whole) {
     return refuse(
         fmt::format("{} would not be a token file: {}.", printable(command.file, 200), whole.error().message));
   }
-  if (!replace_file(command.file, joined(lines))) return refuse(not_written(command.file));
+  if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
+  print_warnings(command, *whole);
   if (!token.empty()) fmt::print("{}\n", token);
   fmt::print(
       stderr, "{} (role {}, targets {}) {} {}.\n", legible(command.name), role, legible(targets),
@@ -144,7 +128,7 @@ int add(const TokenCommand& command, std::vector<FileLine> lines) {
   return 0;
 }
 
-int remove(const TokenCommand& command, std::vector<FileLine> lines) {
+int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& update) {
   const std::size_t before = lines.size();
   if (command.older) {
     const auto of_it = [&](const FileLine& l) { return is_token_of(l, command.name); };
@@ -158,22 +142,33 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines) {
   if (lines.size() == before) {
     return refuse(fmt::format("There is no {} in {}.", printable(command.name), printable(command.file, 200)));
   }
-  const auto left = access::read_entries(joined(lines));
-  if (left && left->empty()) {
+  const auto left = access::read_token_file(joined(lines));
+  if (left && left->credentials.empty()) {
     return refuse(
         "Nobody would be left in the file, and a daemon does not take an empty one. Add somebody else first.");
   }
-  if (!replace_file(command.file, joined(lines))) return refuse(not_written(command.file));
+  if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
+  if (!left) {
+    return refuse(
+        fmt::format("{} was removed from {}, but a running daemon keeps accepting the token until you correct the "
+                    "file: {}.",
+                    printable(command.name), printable(command.file, 200), left.error().message));
+  }
+  print_warnings(command, *left);
   fmt::print(stderr, "{} is out of {}{}.\n", legible(command.name), legible(command.file),
              command.older ? " with its older token" : "");
   return 0;
 }
 
-int list(const std::vector<FileLine>& lines) {
+int list(const TokenCommand& command, const std::vector<FileLine>& lines) {
+  const auto file = access::read_token_file(joined(lines));
+  print_warnings(command, file ? *file : access::TokenFile{{}, {file.error().message}});
   fmt::print("{:<20} {:<9} {:<30} {}\n", "NAME", "ROLE", "TARGETS", "KNOWN BY");
   for (const FileLine& line : lines) {
     if (!line.entry) {
-      if (!line.text.empty() && !line.text.starts_with('#') && !access::is_entry(line.text)) {
+      const std::string_view text = access::trimmed_line(line.text);
+      if (file ? std::ranges::count(file->credentials, text) > 0
+               : access::kind_of_line(text) == access::LineKind::kPlainToken) {
         fmt::print("{:<20} {:<9} {:<30} {}\n", "-", "admin", "*", "a token without a name");
       }
       continue;
@@ -190,19 +185,16 @@ int list(const std::vector<FileLine>& lines) {
 }  // namespace
 
 int run_token_command(const TokenCommand& command) {
-  auto lines = lines_in(command.file);
-  if (!lines) return refuse(lines.error().message);
-  switch (command.kind) {
-    case TokenCommand::Kind::kAdd:
-      return add(command, *std::move(lines));
-    case TokenCommand::Kind::kRemove:
-      return remove(command, *std::move(lines));
-    case TokenCommand::Kind::kList:
-      return list(*lines);
-    case TokenCommand::Kind::kNone:
-      break;
+  if (command.kind == TokenCommand::Kind::kList) {
+    const auto lines = lines_in(command.file);
+    return lines ? list(command, *lines) : refuse(lines.error().message);
   }
-  return 0;
+  const auto update = FileUpdate::begin(command.file);
+  if (!update) return refuse(update.error().message);
+  auto lines = lines_in((*update)->path());
+  if (!lines) return refuse(lines.error().message);
+  return command.kind == TokenCommand::Kind::kAdd ? add(command, *std::move(lines), **update)
+                                                  : remove(command, *std::move(lines), **update);
 }
 
 }  // namespace syzygy::daemon

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdlib>
 #include <map>
 
@@ -35,11 +36,36 @@ bool is_proof(std::string_view text) {
          text.find_first_not_of("0123456789abcdef", kHash.size()) == std::string_view::npos;
 }
 
-}  // namespace
-
 bool is_plain_token(std::string_view line) {
   return line.size() >= kTokenBytesMin && line.size() <= kTokenBytesMax &&
          std::ranges::all_of(line, [](char c) { return c > ' ' && c < '\x7f'; });
+}
+
+// Apart from the trailing colon, a random token has one of these shapes with negligible probability.
+bool is_decoration(std::string_view line) {
+  const auto is_symbol = [](char c) { return std::ispunct(static_cast<unsigned char>(c)) != 0; };
+  const auto is_run = [](std::string_view text) { return text.find_first_not_of(text.front()) == text.npos; };
+  if (line.ends_with(':') || is_run(line) || std::ranges::all_of(line, is_symbol)) return true;
+  for (const std::string_view brackets : {"[]", "<>", "()", "{}"}) {
+    const std::string_view name = line.starts_with('$') ? line.substr(1) : line;  // an unexpanded ${VARIABLE}
+    if (name.starts_with(brackets.front()) && name.ends_with(brackets.back())) return true;
+  }
+  if (line.size() < 4 || !is_symbol(line.front())) return false;
+  return is_run(line.substr(0, 4)) || (is_run(line.substr(0, 2)) && line.ends_with(line.substr(0, 2)));
+}
+
+}  // namespace
+
+std::string_view trimmed_line(std::string_view line) {
+  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r\n")));
+  return line.substr(0, line.find_last_not_of(" \t\r\n") + 1);
+}
+
+LineKind kind_of_line(std::string_view line) {
+  if (line.empty() || line.starts_with('#')) return LineKind::kComment;
+  if (is_entry(line)) return LineKind::kEntry;
+  if (is_decoration(line)) return LineKind::kDecoration;
+  return is_plain_token(line) ? LineKind::kPlainToken : LineKind::kInvalid;
 }
 
 bool is_entry(std::string_view line) {
@@ -73,33 +99,53 @@ std::string to_line(const Entry& entry) {
   return who.name + " " + std::string(to_string(who.role)) + " " + who.listed_targets() + " " + entry.proof;
 }
 
-Result<std::vector<std::string>> read_entries(std::string_view text) {
-  std::vector<std::string> lines;
+Result<TokenFile> read_token_file(std::string_view text) {
+  TokenFile file;
+  // A generated token may begin with "#". As the file's only line it cannot be meant as a comment.
+  if (const std::string_view only = trimmed_line(text); is_plain_token(only) && !is_decoration(only)) {
+    file.credentials.emplace_back(only);
+    return file;
+  }
   std::map<std::string, std::size_t> tokens;  // of each name; of the old kind: ""
+  std::vector<std::string> unnamed;
   for (std::size_t number = 1; !text.empty(); ++number) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-    line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r")));
-    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
-    if (line.empty() || line.starts_with('#')) continue;
-    const auto bad = [&](const std::string& why) { return wrong("line " + std::to_string(number) + " " + why); };
+    const std::string_view whole = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), whole.size() + 1));
+    const std::string_view line = trimmed_line(whole);
+    const std::string where = "line " + std::to_string(number) + " ";
     std::string name;
-    if (is_entry(line)) {
-      const auto entry = read_entry(line);
-      if (!entry) return bad(entry.error().message);
-      lines.push_back(to_line(*entry));
-      if (entry->by_certificate()) continue;
-      name = entry->identity->name;
-    } else {
-      if (!is_plain_token(line)) return bad("is neither NAME ROLE TARGETS PROOF nor a token of 16 to 4096 characters");
-      lines.emplace_back(line);
+    switch (kind_of_line(line)) {
+      case LineKind::kComment:
+        continue;
+      case LineKind::kDecoration:
+        file.warnings.push_back(where +
+                                "is ignored: it looks like a heading, separator or placeholder, not a secret. Start "
+                                "comments with #");
+        continue;
+      case LineKind::kInvalid:
+        return wrong(where + "is neither NAME ROLE TARGETS PROOF nor a token of 16 to 4096 characters");
+      case LineKind::kPlainToken:
+        file.credentials.emplace_back(line);
+        unnamed.push_back(where +
+                          "is a token without a name, which grants full access. If it is a comment, start it with #; "
+                          "otherwise replace it with a named token (syzygyd token add)");
+        break;
+      case LineKind::kEntry: {
+        const auto entry = read_entry(line);
+        if (!entry) return wrong(where + entry.error().message);
+        file.credentials.push_back(to_line(*entry));
+        if (entry->by_certificate()) continue;
+        name = entry->identity->name;
+      }
     }
     if (++tokens[name] > kTokensOfOneName) {
-      return bad("is the third token " + (name.empty() ? "without a name" : "of " + printable(name)) +
-                 "; two may be valid while one replaces the other");
+      return wrong(where + "is the third token " + (name.empty() ? "without a name" : "of " + printable(name)) +
+                   "; two may be valid while one replaces the other");
     }
   }
-  return lines;
+  if (unnamed.size() < file.credentials.size())
+    file.warnings.insert(file.warnings.end(), unnamed.begin(), unnamed.end());
+  return file;
 }
 
 std::string proof_of(std::string_view token) { return "sha256:" + sha256_hex(token); }

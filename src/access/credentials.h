@@ -7,6 +7,7 @@
 // A token is 256 random bits, so its plain hash tells nobody anything. Pure, but for make_token().
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,17 +25,29 @@ struct Entry {
   [[nodiscard]] bool by_certificate() const { return proof.starts_with("cert:"); }
 };
 
-// A token of the old kind, which has no name and may do everything.
-bool is_plain_token(std::string_view line);
 // A line of the form above; a plain token holds no blank.
 bool is_entry(std::string_view line);
 // The error's message is the rest of a sentence about the line, and never holds what stands as its proof.
 Result<Entry> read_entry(std::string_view line);
 std::string to_line(const Entry& entry);
 
-// A token file as it is meant: entries, and tokens of the old kind, each on a line. Comments begin with "#". The error
-// names the line. REQUIRES: one of the lines is an entry.
-Result<std::vector<std::string>> read_entries(std::string_view text);
+enum class LineKind : std::uint8_t {
+  kComment,     // or empty
+  kEntry,       // has blanks; read_entry() says whether it is valid
+  kDecoration,  // a heading, separator or placeholder: evidently not a secret, so never a credential
+  kPlainToken,  // has no name and grants full access
+  kInvalid,
+};
+std::string_view trimmed_line(std::string_view line);
+LineKind kind_of_line(std::string_view line);  // REQUIRES: trimmed
+
+struct TokenFile {
+  std::vector<std::string> credentials;  // entries and plain tokens; may be empty
+  std::vector<std::string> warnings;     // each begins with "line N"
+};
+// Errors and warnings name the line by its number and never quote it. A decoration is a warning, not an error: a
+// running daemon that rejected the file would keep accepting the tokens that were removed from it.
+Result<TokenFile> read_token_file(std::string_view text);
 
 std::string proof_of(std::string_view token);  // "sha256:HEX"
 std::string make_token();                      // 64 hexadecimal digits

@@ -106,11 +106,9 @@ Result<void> check_name(std::string_view what, std::string_view name) {
   if (name.size() > kNameBytesMax) return refuse("is " + std::to_string(name.size()) + " bytes long");
   if (name.front() == ' ' || name.back() == ' ') return refuse("starts or ends with a space");
   std::uint32_t point = 0;
-  while (!name.empty()) {
-    std::string_view rest = name;
+  for (std::string_view rest = name; !rest.empty();) {
     if (!next_code_point(rest, point)) return refuse("is not valid UTF-8");
     if (is_control(point)) return refuse("contains a control character or a line break");
-    name = rest;
   }
   return {};
 }

@@ -71,19 +71,55 @@ TEST(Access, AnEntryIsReadAsItIsWritten) {
 
 TEST(Access, AFileHoldsEntriesCommentsAndTheOldTokens) {
   const std::string hash = proof_of("a"), other = proof_of("b"), third = proof_of("c");
-  const auto lines = read_entries("# the teams\n################\n\n  eu party orders " + hash +
-                                  "\r\n0123456789abcdef\neu party orders " + other + "\neu party orders cert:eu");
+  const auto lines = read_token_file("# the teams\n################\n\n  eu party orders " + hash +
+                                     "\r\n0123456789abcdef\neu party orders " + other + "\neu party orders cert:eu");
   ASSERT_TRUE(lines) << lines.error().message;
-  EXPECT_EQ(*lines, (std::vector<std::string>{"eu party orders " + hash, "0123456789abcdef", "eu party orders " + other,
-                                              "eu party orders cert:eu"}));
+  EXPECT_EQ(lines->credentials, (std::vector<std::string>{"eu party orders " + hash, "0123456789abcdef",
+                                                          "eu party orders " + other, "eu party orders cert:eu"}));
   const auto says = [](const std::string& text) {
-    const auto refused = read_entries(text);
+    const auto refused = read_token_file(text);
     return refused ? std::string("nothing") : refused.error().message;
   };
   EXPECT_NE(says("eu party o " + hash + "\neu party o " + other + "\neu party o " + third).find("line 3 is the third"),
             std::string::npos);
   EXPECT_NE(says("eu party o " + hash + "\nshort").find("line 2 is neither"), std::string::npos);
   EXPECT_EQ(says("eu party o " + hash + "\nshort-secret").find("secret"), std::string::npos);
+}
+
+TEST(Access, ADecorationIsReportedAndIsNeverACredential) {
+  const std::string entry = "eu party orders " + proof_of("a");
+  for (const char* line : {"--------------------", "xxxxxxxxxxxxxxxxxxxx", "-=-=-=-=-=-=-=-=-=-=", "---", "[ops]",
+                           "[production-pipelines]", "production-pipelines:", "  production-pipelines:\t",
+                           "==production-pipelines==", "-----production-pipelines", "<put-the-token-here>",
+                           "${SYZYGY_ADMIN_TOKEN}", "{{.Values.admin.token}}"}) {
+    const auto beside = read_token_file(entry + "\n" + line + "\n");
+    ASSERT_TRUE(beside) << line;
+    EXPECT_EQ(beside->credentials, std::vector<std::string>{entry}) << line;
+    ASSERT_EQ(beside->warnings.size(), 1U) << line;
+    EXPECT_TRUE(beside->warnings[0].starts_with("line 2 is ignored")) << beside->warnings[0];
+    EXPECT_TRUE(read_token_file(line).value().credentials.empty()) << line;
+  }
+}
+
+TEST(Access, APlainTokenIsAcceptedWithAWarningBesideNamedOnes) {
+  for (const std::string token :
+       {"0123456789abcdef", "//8aZ+kq3Vd1Qm0xYw9LtA==", "--Zq3Vd1_Qm0xYw9LtA", "[q3:Vd1}Qm0x$w9LtA"}) {
+    const auto alone = read_token_file(token + "\n");
+    EXPECT_EQ(alone.value().credentials, std::vector<std::string>{token});
+    EXPECT_TRUE(alone->warnings.empty());
+    const auto beside = read_token_file("eu party orders " + proof_of("a") + "\n\n" + token);
+    EXPECT_EQ(beside.value().credentials.back(), token);
+    ASSERT_EQ(beside->warnings.size(), 1U);
+    EXPECT_TRUE(beside->warnings[0].starts_with("line 3 is a token without a name")) << beside->warnings[0];
+    EXPECT_FALSE(beside->warnings[0].contains(token));
+  }
+}
+
+TEST(Access, AHashStartsACommentUnlessItIsTheOnlyLine) {
+  using Lines = std::vector<std::string>;
+  EXPECT_EQ(read_token_file("#production-tokens\n0123456789abcdef").value().credentials, Lines{"0123456789abcdef"});
+  EXPECT_EQ(read_token_file("#q3Vd1Qm0xYw9LtA7\n").value().credentials, Lines{"#q3Vd1Qm0xYw9LtA7"});
+  EXPECT_EQ(read_token_file("####################\n").value().credentials, Lines{});
 }
 
 TEST(Access, ATokenIsLongAndNeverTheSame) {

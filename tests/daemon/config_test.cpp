@@ -95,6 +95,15 @@ TEST(Config, ATokenIsWhatItsEditorMeant) {
   EXPECT_EQ(parsed.config->token, "0123456789abcdef\nfedcba9876543210");
 }
 
+TEST(Config, AKeyMayBeSpelledWithUnderscores) {
+  const Directory directory;
+  const Parsed parsed = parse_with({"--config", directory.write("a.toml", "log_level = 'error'\n")});
+  ASSERT_TRUE(parsed.config) << parsed.text;
+  EXPECT_EQ(parsed.config->log_level, LogLevel::kError);
+  const Parsed twice = parse_with({"--config", directory.write("b.toml", "log_level = 'error'\nlog-level = 'info'\n")});
+  EXPECT_TRUE(twice.text.contains("is set twice")) << twice.text;
+}
+
 TEST(Config, RefusesWhatCannotBeMeant) {
   const Directory directory;
   const std::string token = directory.write("token", "0123456789abcdef\n");

@@ -3,6 +3,7 @@
 Run by ctest (e2e_teams) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
 
+import concurrent.futures
 import hashlib
 import hmac
 import http.server
@@ -135,6 +136,66 @@ class Identities(Scratch):
         for token, code in ((old, 0), (viewer, 77)):
             run = syzygy("target", "set", "orders", "--quorum", "2", "--reason", "x", "--daemon", daemon.grpc, "--token-file", token)
             self.assertEqual(run.code, code, run)
+
+    def test_a_separator_is_no_token_and_does_not_delay_a_removal(self) -> None:
+        leaver = self.add("leaver", "--role", "viewer", "--targets", "*")
+        keeper = self.add("keeper", "--role", "viewer", "--targets", "*")
+        daemon = self.serve("--token-file", self.tokens)
+        with open(self.tokens, "a", encoding="utf-8") as file:
+            file.write("-" * 20 + "\n")
+        removed = syzygyd("token", "remove", "leaver", "--token-file", self.tokens)
+        self.assertEqual(removed.code, 0, removed)
+        self.assertIn("line 2 is ignored", removed.err)
+        wait_until("the removed token is refused", lambda: self.ask(daemon, leaver, "/v1/targets")[0] == 401)
+        wait_until("the line is reported", lambda: "line 2 is ignored" in daemon.log())
+        dashes = self.write("dashes", "-" * 20)
+        self.assertEqual([self.ask(daemon, token, "/v1/targets")[0] for token in (dashes, keeper)], [401, 200])
+        alone = syzygyd("--store", "memory:", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--token-file", dashes)
+        self.assertEqual(alone.code, 2, alone)
+        self.assertIn("line 1 is ignored", alone.err)
+
+    def names(self, path: str) -> List[str]:
+        return sorted(line.split()[0] for line in syzygyd("token", "list", "--token-file", path).out.splitlines()[1:])
+
+    def test_a_change_through_a_symbolic_link_reaches_the_file(self) -> None:
+        os.mkdir(self.path("shared"))
+        real = self.path("shared/tokens")
+        os.symlink("shared/tokens", self.path("link"))  # dangling until the first add
+        os.symlink("link", self.tokens)
+        for name in ("keeper", "leaver"):
+            self.add(name, "--role", "viewer", "--targets", "*")
+        os.chmod(real, 0o640)
+        self.assertEqual(syzygyd("token", "remove", "leaver", "--token-file", self.tokens).code, 0)
+        self.assertEqual(self.names(real), ["keeper"])
+        self.assertEqual((os.readlink(self.tokens), os.stat(real).st_mode & 0o777), ("link", 0o640))
+        self.assertEqual(os.listdir(self.path("shared")), ["tokens"])
+
+    def test_concurrent_changes_are_all_kept(self) -> None:
+        old, new = [f"old-{n}" for n in range(8)], [f"new-{n}" for n in range(8)]
+        for name in ("keeper", *old):
+            self.add(name, "--role", "viewer", "--targets", "*")
+        commands = [("remove", name) for name in old] + [("add", name, "--role", "viewer", "--targets", "*") for name in new]
+        with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+            runs = list(pool.map(lambda command: syzygyd("token", *command, "--token-file", self.tokens), commands))
+        self.assertEqual({run.code for run in runs}, {0}, runs)
+        self.assertEqual(self.names(self.tokens), ["keeper", *new])
+
+    def test_a_change_that_would_not_take_effect_fails(self) -> None:
+        for name in ("keeper", "leaver"):
+            self.add(name, "--role", "viewer", "--targets", "*")
+        for more in (("#ops",), ("ops", "--certificate", "ops\n0123456789abcdef")):
+            run = syzygyd("token", "add", *more, "--role", "viewer", "--targets", "*", "--token-file", self.tokens)
+            self.assertEqual((run.code, run.out), (2, ""), run)
+        self.assertIn('"x7a\\x0ab"', syzygyd("token", "add", "x7a\nb", "--token-file", self.tokens).err)
+        os.link(self.tokens, self.path("hard"))
+        run = syzygyd("token", "remove", "leaver", "--token-file", self.tokens)
+        self.assertEqual((run.code, self.names(self.tokens)), (2, ["keeper", "leaver"]), run)
+        os.remove(self.path("hard"))
+        with open(self.tokens, "a", encoding="utf-8") as file:
+            file.write("not an entry\n")
+        run = syzygyd("token", "remove", "leaver", "--token-file", self.tokens)
+        self.assertEqual((run.code, self.names(self.tokens)), (2, ["keeper"]), run)
+        self.assertRegex(run.err, "keeps accepting the token .* line 2")
 
     def openssl(self, *arguments: str) -> None:
         subprocess.run(["openssl", *arguments], check=True, capture_output=True, cwd=self.scratch.path)
