@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/deeds.h"
+#include "api/redaction.h"
 #include "base/name.h"
 
 namespace syzygy::api {
@@ -47,6 +48,13 @@ RoundId fresh_round() {
   return RoundId{std::move(text)};
 }
 
+// Every field that can carry text from a database.
+void redact(round::Command& command) {
+  if (auto* report = std::get_if<round::Report>(&command)) report->message = redact_error(report->message);
+  if (auto* confirm = std::get_if<round::Confirm>(&command)) confirm->reason = redact_error(confirm->reason);
+  if (auto* progress = std::get_if<round::Progressed>(&command)) progress->note = redact_note(progress->note);
+}
+
 bool sees(const Caller& caller, std::string_view name) { return !caller.identity || caller.identity->sees(name); }
 
 }  // namespace
@@ -54,6 +62,7 @@ bool sees(const Caller& caller, std::string_view name) { return !caller.identity
 void Service::submit(const Caller& caller, const std::string& target, round::Command command,
                      Done<engine::TargetAnswer> done) {
   const TargetName name{target};
+  redact(command);
   auto ok = authorise(caller, call_of(command), target);
   std::optional<access::Deed> deed = deed_of(caller, target, command);  // with the actor as given
   if (ok) sign(caller, command);

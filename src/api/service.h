@@ -39,7 +39,8 @@ class Service {
   // Both must outlive it.
   explicit Service(engine::Engine& engine, Auditor* auditor = nullptr) : engine_(engine), auditor_(auditor) {}
 
-  // Every mutating command of round/command.h. A Join's fresh_round is filled in here.
+  // Every mutating command of round/command.h. A Join's fresh_round is filled in here, and row data is removed
+  // (redaction.h).
   void submit(const Caller& caller, const std::string& target, round::Command command, Done<engine::TargetAnswer> done);
 
   // With a wait of 0: the present state. Else the answer once the target has moved beyond (epoch, after).

@@ -34,3 +34,4 @@ syzygy_fuzz(store LINK syzygy_store PkgConfig::HIREDIS TARGETS store_address sto
 syzygy_fuzz(settings LINK syzygy_cli_settings syzygy_client_places
   TARGETS syzygy_toml command_line duration endpoints baseline token_file)
 syzygy_fuzz(daemon LINK syzygy_daemon_config TARGETS syzygyd_toml)
+syzygy_fuzz(redaction LINK syzygy_api TARGETS redaction)

@@ -92,6 +92,7 @@ struct Way {
 
   v1::Cause cause;  // of its round, as it was seen last
   std::optional<BootTime> cause_since = {};
+  Token reported_under = {};
 
   void show(const happening::View& view, const RoundId& round_id) {
     if (view == nullptr) return;
@@ -219,6 +220,7 @@ struct Way {
 
   void ran(const RunReported& how, const happening::Elected& elected) {
     reported = how;
+    reported_under = elected.token;
     const auto told = deliver(session, how.result, narrator);
     SYZYGY_KILL_POINT("applier.after_report");
     if (told) return;
@@ -254,6 +256,21 @@ struct Way {
                   true};
   }
 
+  // The daemon keeps only a redacted copy of an error, so the applier shows its own.
+  [[nodiscard]] v1::Round with_own_error(v1::Round round) const {
+    const bool failed = reported && (reported->result.result == v1::ReportRequest::RESULT_FAILED ||
+                                     reported->result.result == v1::ReportRequest::RESULT_INDETERMINATE);
+    if (!failed || !round.has_outcome()) return round;
+    const std::string& own = reported->result.message;
+    const std::string& stored = round.outcome().message();
+    if (round.outcome().token() == reported_under.value && round.sever_reason().empty()) {
+      round.mutable_outcome()->set_message(own);
+    } else if (!stored.contains(own)) {
+      round.mutable_outcome()->set_message(stored + "\nThe run of this process ended with: " + own);
+    }
+    return round;
+  }
+
   void on(const happening::Finished& finished) {
     Ended out;
     out.exit_code = exit_code(finished);
@@ -264,7 +281,7 @@ struct Way {
       out.plan_hash = finished.round->plan_hash();
       out.applier_party = finished.round->outcome().applier_party();
       out.token = finished.round->outcome().token();
-      out.message = outcome_text(*finished.round);
+      out.message = outcome_text(with_own_error(*finished.round));
       if (finished.ending == happening::Ending::kIndeterminate) {
         const v1::Cause& known = finished.round->cause();
         if (!known.next().empty()) {

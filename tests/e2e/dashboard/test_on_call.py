@@ -217,9 +217,9 @@ class OnCall(DashboardCase):
         show = self.browser
         run = self.api.apply("unknown", self.api.join("unknown", "eu-west", ["0001"], {"parties": 1}))
         run.confirm()
-        run.report("RESULT_INDETERMINATE", message="the connection broke at COMMIT")
+        run.report("RESULT_INDETERMINATE", message="0001.sql:3: ERROR: out of memory")
         self.show("unknown")
-        show.wait_text('[data-outcome="INDETERMINATE"]', "the connection broke at COMMIT")
+        show.wait_text('[data-outcome="INDETERMINATE"]', "0001.sql:3: ERROR: out of memory")
         self.act('[data-act="resolve"]', "the table is there")
         show.click('#act [value="ROUND_STATE_SUCCEEDED"]')
         show.click('#act [name="gone"]')

@@ -1,0 +1,175 @@
+#include <algorithm>
+#include <optional>
+#include <span>
+
+#include "api/database_errors.h"
+#include "api/phrase.h"
+#include "api/redaction.h"
+
+namespace syzygy::api {
+namespace {
+
+constexpr std::string_view kErrorOmitted =
+    "the error text is omitted because it may contain row data; see the applier's output or the database's log";
+constexpr std::string_view kDetailsOmitted = "For the full error, see the applier's output or the database's log.";
+
+// Whole messages that a client writes itself.
+constexpr std::string_view kClientMessages[] = {
+    "{word} ended well",
+    "{word} ended with code {n}",
+    "the command {word} was not found; nothing was run",
+    "the command {word} cannot be executed; nothing was run",
+    "the command was not started: {*}",
+    "{type}: the command was stopped, but whether its database sessions have ended cannot be seen",
+    "{type}: the command was stopped, but whether its database sessions have ended cannot be seen without --database",
+    "stopped after --apply-timeout {time}, rolled back",
+    "step {word} of the round is not pending here any more; nothing of it was run",
+    "what is pending here is not what the round has left; nothing of it was run",
+    "step {word} runs outside a transaction, and its connection was lost: nobody knows how far it came",
+    "{word} runs outside a transaction, and its connection was lost: nobody knows how far it came",
+    "the connection was lost {n} times during step {word}, and each time it was rolled back {*}",
+    "fenced out by token {n}",
+    "blocked by session {n} {()}",
+    "blocked while it claimed",
+    "stopped while it claimed",
+    "the plan cannot be made any more: {*}",
+    "PostgreSQL {word} at {word} cannot be reached: {*}",
+    "PostgreSQL {word} at {word} is not ready: {*}",
+    "PostgreSQL {word} at {word} refuses: {*}",
+    "PostgreSQL {word} at {word} is the target {*}",
+};
+
+// What a client writes before ": " and the database's error. The first match counts, and only one: what follows it may
+// be row data.
+constexpr std::string_view kErrorLocations[] = {
+    "{word} failed with {name} at {word}:{n}",  // Django
+    "{word} failed with {name}",
+    "PostgreSQL {word} at {word}: could not {type}",
+    "SQLite {word}: could not {type}",
+};
+
+// The same after the name of a migration file.
+constexpr std::string_view kFileLocations[] = {
+    ":{n}: PostgreSQL {word} at {word} refuses a statement of step {n}",  // 0.1.0
+    ":{n}: SQLite {word} refuses a statement of step {n}",
+    ":{n}",
+    "",
+};
+
+// What the CLI writes in place of the database's error.
+constexpr std::string_view kClientErrors[] = {
+    "no lock on {word} within {time} (--lock-patience): session {n} {()} holds one",
+    "no lock on {word} within {time} (--lock-patience): {*}",
+    "it waited for a lock, and others waited behind it for longer than --lock-timeout",
+    "it waited for a lock, and others waited behind it for longer than --lock-timeout {()}",
+    "stopped each time for sessions that waited behind it for longer than --yield-after{*}",
+    "transaction control in a step that is to run in one transaction {*}",
+    "the step's statements ended the transaction that guards them",
+    "another run holds it",
+};
+
+// How later lines begin that say what a failed step left behind. They have no placeholders, because a row can imitate
+// any later line.
+constexpr std::string_view kStepStates[] = {
+    "Nothing of this step is left in the database",
+    "What ran of this step before stays in the database",
+    "This statement commits as it goes. A part of it stays in the database",
+};
+
+std::optional<std::string> match_whole(std::string_view phrase, std::string_view text) {
+  auto match = match_phrase(phrase, text);
+  return match && match->rest.empty() ? std::optional(std::move(match->kept)) : std::nullopt;
+}
+
+std::optional<std::string> match_any_whole(std::span<const std::string_view> phrases, std::string_view text) {
+  for (const std::string_view phrase : phrases) {
+    if (auto kept = match_whole(phrase, text)) return kept;
+  }
+  return std::nullopt;
+}
+
+// Removes a last line "SQLSTATE: 23505" and returns the code.
+std::string_view take_sql_state(std::string_view& message) {
+  constexpr std::string_view kLabel = "\nSQLSTATE: ";
+  constexpr std::size_t kCodeBytes = 5;
+  if (message.size() < kLabel.size() + kCodeBytes) return {};
+  const std::string_view before = message.substr(0, message.size() - kCodeBytes);
+  const std::string_view code = message.substr(before.size());
+  const auto is_code = [](char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z'); };
+  if (!before.ends_with(kLabel) || !std::ranges::all_of(code, is_code)) return {};
+  message = before.substr(0, before.size() - kLabel.size());
+  return code;
+}
+
+std::optional<PhraseMatch> match_location(std::span<const std::string_view> phrases, std::string_view line) {
+  for (const std::string_view phrase : phrases) {
+    auto match = match_phrase(phrase, line);
+    if (match && (match->rest.empty() || match->rest.starts_with(": "))) return match;
+  }
+  return std::nullopt;
+}
+
+std::optional<PhraseMatch> match_file_location(std::string_view line) {
+  const std::string_view file = line.substr(0, line.find_first_of(":\"'"));
+  if (!file.ends_with(".sql") || file.size() > kPlaceholderBytesMax) return std::nullopt;
+  auto match = match_location(kFileLocations, line.substr(file.size()));
+  if (match) match->kept.insert(0, file);
+  return match;
+}
+
+// The CLI joins the fields of a PostgreSQL error into one line.
+std::string_view primary_message(std::string_view line) {
+  for (const std::string_view label : {" DETAIL: ", " HINT: ", " CONTEXT: "}) line = line.substr(0, line.find(label));
+  return line.substr(0, line.find_last_not_of(". ") + 1);
+}
+
+struct KnownError {
+  std::string kept;
+  std::string_view sql_state;
+};
+
+std::optional<KnownError> match_database_error(std::string_view line) {
+  // The author of RAISE EXCEPTION chooses the text, so it can resemble any template.
+  if (line.contains(" at RAISE")) return std::nullopt;
+  const std::string severity = line.starts_with("ERROR: ") ? "ERROR: " : "";
+  const std::string_view primary = primary_message(line.substr(severity.size()));
+  for (const DatabaseError& error : known_database_errors()) {
+    if (const auto kept = match_whole(error.phrase, primary)) return KnownError{severity + *kept, error.sql_state};
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string redact_error(std::string_view message) {
+  std::string_view sql_state = take_sql_state(message);
+  if (message.empty()) return {};
+  if (auto kept = match_any_whole(kClientMessages, message)) return *std::move(kept);
+
+  std::string_view line = message.substr(0, message.find('\n'));
+  const auto in_file = match_file_location(line);
+  std::string out;
+  if (const auto location = in_file ? in_file : match_location(kErrorLocations, line)) {
+    out = location->kept + (location->rest.empty() ? "" : ": ");
+    line = location->rest.substr(location->rest.empty() ? 0 : 2);
+  }
+  bool omitted = false;
+  if (const auto own = in_file ? match_any_whole(kClientErrors, line) : std::nullopt) {
+    out += *own;
+  } else if (const auto known = match_database_error(line)) {
+    out += known->kept;
+    if (sql_state.empty()) sql_state = known->sql_state;
+  } else if (!line.empty() || out.empty()) {
+    out += kErrorOmitted;
+    omitted = true;
+  }
+  const bool complete = out == message;
+  if (!sql_state.empty()) out.append(" (SQLSTATE ").append(sql_state).append(")");
+  for (const std::string_view state : kStepStates) {
+    if (message.contains("\n" + std::string(state))) out.append("\n").append(state).append(".");
+  }
+  if (!complete && !omitted) out.append("\n").append(kDetailsOmitted);
+  return out;
+}
+
+}  // namespace syzygy::api

@@ -1,0 +1,157 @@
+#include <algorithm>
+#include <cctype>
+#include <optional>
+#include <span>
+
+#include "api/phrase.h"
+#include "api/redaction.h"
+#include "api/validation.h"
+
+namespace syzygy::api {
+namespace {
+
+constexpr std::string_view kNoteOmitted = "(see the applier's output)";
+
+// A client composes its notes of these. The first match counts. A notice from the database begins with its severity, in
+// the server's language, and so matches none.
+constexpr std::string_view kNotePhrases[] = {
+    // Lock waits
+    "a lock was not given within {n} ms",
+    "a deadlock with another session was broken here",
+    "gave way to those who waited behind it",
+    "waiting for a lock",
+    "waiting until {text} can be locked, and nobody waits behind this",
+    "waiting for another process that migrates",
+    "waiting for the old session to end",
+    "another session is building this index; waiting for its end",
+    "the run before (token {n}) was not fenced and is not known to have ended: waiting {time} in all",
+    "blocked by ",
+    "it waits for ",
+    "1 session waits behind it, for {time}",
+    "{n} sessions wait behind it, for {time}",
+    "told to end",
+    "already gone",
+    "may not be told to end: {*}",
+    "attempt {n} of {n}",
+    "attempt {n}",
+    "giving up in {time} (--lock-patience)",
+    // Lock holders
+    "session {n} {()}",
+    "the old applier",
+    "a break-glass run",
+    "a session that cannot be seen",
+    "another process",
+    "a prepared transaction",
+    "the prepared transaction ",
+    "a process that holds the lock on {word}",
+    "a process that is writing to {word}",
+    // Progress
+    "statement {n} of {n}",
+    "runs {word}",
+    "filling {word}",
+    "still running, for {time}",
+    "{n} % done, about {time} left {()}",
+    "{n} % done {()}",
+    "initializing",
+    "building index",
+    "waiting for writers before {name}",
+    "waiting for readers before marking dead",
+    "waiting for readers before dropping",
+    "waiting for old snapshots",
+    "goes on with statement {n} of {n}: what stands before it was done by an earlier run",
+    "goes on at page {n} of {n}, where an earlier run stood",
+    "an earlier run was stopped in the middle of this statement; finishing it",
+    "dropped the INVALID index {text} that an earlier build left; building it anew",
+    "warning: the backfill of {word} fires these triggers for every row: {type}",
+    "warning: the backfill of {word} skips the rows that row-level security hides from this role",
+    "PostgreSQL {word} at {word} has not answered for {time}, and takes no new connection either {*}",
+    "PostgreSQL {word} at {word} cannot be reached: {*}",
+    "PostgreSQL {word} at {word} is not ready: {*}",
+};
+
+// Only after one of those.
+constexpr std::string_view kNoteConnectives[] = {
+    " holds one", " holds a lock", ", and {n} more do", " and others", " in {n} ms", ": ", "; ", ", ",
+};
+
+// What a client appends to a statement.
+constexpr std::string_view kAfterStatement[] = {
+    "; attempt {n} ",  "; giving up in {time}",       "; {n} % done",
+    "; it waits for ", "; 1 session waits behind it", "; {n} sessions wait behind it",
+};
+
+constexpr std::string_view kStatementVerbs[] = {
+    "ALTER",  "ANALYZE", "CALL",  "CLUSTER",  "COMMENT", "COMMIT", "CREATE",  "DELETE",
+    "DO",     "DROP",    "GRANT", "INSERT",   "LOCK",    "MERGE",  "REFRESH", "REINDEX",
+    "REVOKE", "SELECT",  "SET",   "TRUNCATE", "UPDATE",  "VACUUM", "WITH",
+};
+
+// An expression may follow, and SQLite and SET accept a value without single quotes.
+constexpr std::string_view kBeforeExpression[] = {"AS", "DEFAULT", "DO", "SELECT", "SET", "USING", "VALUES", "WHERE"};
+
+bool is_keyword(std::span<const std::string_view> keywords, std::string_view word) {
+  const auto same = [](char a, char b) { return a == std::toupper(static_cast<unsigned char>(b)); };
+  return std::ranges::any_of(keywords, [&](std::string_view one) { return std::ranges::equal(one, word, same); });
+}
+
+bool is_identifier(std::string_view word) {
+  std::string unquoted(word);
+  std::erase(unquoted, '"');
+  const auto match = match_phrase("{name}", unquoted);
+  return match && match->rest.empty();
+}
+
+// "ALTER TABLE users ADD COLUMN plan text DEFAULT ...". Empty: `text` is not a statement.
+std::string statement_head(std::string_view text) {
+  std::string head;
+  while (!text.empty()) {
+    std::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    if (text.empty() && word.ends_with(';')) word.remove_suffix(1);
+    if (head.empty() && !is_keyword(kStatementVerbs, word)) return {};
+    if (!is_identifier(word)) return head + " ...";
+    head.append(head.empty() ? "" : " ").append(word);
+    if (!text.empty() && is_keyword(kBeforeExpression, word)) return head + " ...";
+  }
+  return head;
+}
+
+std::optional<PhraseMatch> match_first(std::span<const std::string_view> phrases, std::string_view text) {
+  for (const std::string_view phrase : phrases) {
+    if (auto match = match_phrase(phrase, text)) return match;
+  }
+  return std::nullopt;
+}
+
+std::size_t end_of_statement(std::string_view text) {
+  for (std::size_t at = text.find("; ", 1); at != std::string_view::npos; at = text.find("; ", at + 1)) {
+    if (match_first(kAfterStatement, text.substr(at))) return at;
+  }
+  return text.size();
+}
+
+}  // namespace
+
+std::string redact_note(std::string_view note) {
+  note = note.substr(0, kTextBytesMax);
+  std::string out;
+  while (!note.empty()) {
+    auto match = match_first(kNotePhrases, note);
+    if (!match && !out.empty()) match = match_first(kNoteConnectives, note);
+    if (match) {
+      out += match->kept;
+      note = match->rest;
+    } else if (out.empty()) {
+      const std::string head = statement_head(note);
+      return head.empty() ? std::string(kNoteOmitted) : head;
+    } else {
+      const std::size_t end = end_of_statement(note);
+      const std::string head = statement_head(note.substr(0, end));
+      out += !head.empty() ? head : out.ends_with(' ') ? "..." : " ...";
+      note.remove_prefix(end);
+    }
+  }
+  return out;
+}
+
+}  // namespace syzygy::api

@@ -1,0 +1,20 @@
+// redaction.h - keeps row data that clients send out of the store, the log, the dashboard and notifications.
+//
+// A database quotes values in its errors and notices, and a statement has literals. So client text is never copied: it
+// is rebuilt from the parts that match a known template (phrase.h), and everything else is omitted. A reworded,
+// translated or unknown message therefore loses detail, but does not leak. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace syzygy::api {
+
+// The message of a report, or the reason for declining an election. Keeps the file and line, the error's template with
+// its object names, and the SQLSTATE: that of a last line "SQLSTATE: 23505", or else the template's.
+std::string redact_error(std::string_view message);
+
+// A progress note. Keeps what cause.cpp reads of a lock wait, and the leading keywords and names of a statement.
+std::string redact_note(std::string_view note);
+
+}  // namespace syzygy::api
