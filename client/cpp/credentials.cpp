@@ -7,7 +7,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <ctime>
 #include <memory>
+#include <optional>
 #include <system_error>
 
 #include "base/written.h"
@@ -29,6 +31,21 @@ std::expected<std::string, std::string> read_file(const std::string& file, std::
   bytes.resize(std::fread(bytes.data(), 1, bytes.size(), in.get()));
   if (std::ferror(in.get()) != 0) return std::unexpected("cannot be read: " + std::generic_category().message(errno));
   return bytes;
+}
+
+// Of the first certificate in `pem`, if there is one.
+std::optional<std::string> expiry_if_past(const std::string& pem) {
+  if (!pem.contains("-----BEGIN CERTIFICATE-----")) return std::nullopt;
+  const std::unique_ptr<BIO, int (*)(BIO*)> bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
+  const std::unique_ptr<X509, void (*)(X509*)> certificate(PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr),
+                                                           &X509_free);
+  if (!certificate) return std::nullopt;
+  const ASN1_TIME* end = X509_get0_notAfter(certificate.get());
+  std::tm utc{};
+  if (X509_cmp_current_time(end) >= 0 || ASN1_TIME_to_tm(end, &utc) != 1) return std::nullopt;
+  std::string text(32, '\0');
+  text.resize(std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &utc));
+  return text;
 }
 
 }  // namespace
@@ -81,6 +98,9 @@ Result<std::string> read_pem(const std::string& file) {
   if (!read) return bad(read.error() + ".");
   if (read->size() > kMax || !read->contains("-----BEGIN "))
     return bad("holds neither a certificate nor a key in PEM form.");
+  if (const auto ended = expiry_if_past(*read)) {
+    return bad("the client certificate expired at " + *ended + ". Replace it with a renewed one.");
+  }
   return std::move(*read);
 }
 

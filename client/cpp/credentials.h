@@ -15,7 +15,8 @@ Result<std::string> read_token(const std::string& file);
 // own). Errors: kInvalidArgument CA_FILE, metadata "file": unreadable, over 4 MiB, or without a certificate.
 Result<std::string> read_ca(const std::string& file);
 
-// PEM of a file that holds a certificate of our own, or its key. Errors: kInvalidArgument CERT_FILE, metadata "file".
+// PEM of a file that holds a certificate of our own, or its key. Errors: kInvalidArgument CERT_FILE, metadata "file":
+// unreadable, not PEM, or an expired certificate.
 Result<std::string> read_pem(const std::string& file);
 
 }  // namespace syzygy

@@ -17,6 +17,7 @@
 
 #include "address/postgres.h"
 #include "base/name.h"
+#include "store/private_copy.h"
 #include "store/store.h"
 
 namespace syzygy::pg {
@@ -56,6 +57,17 @@ Result<void> take_own_parameters(const address::Pairs& own, Address& address) {
     }
   }
   return {};
+}
+
+// The files that libpq ignores or refuses if their group can read them.
+address::Pairs secret_files_of(const address::Pairs& keywords) {
+  address::Pairs files;
+  for (const auto& [keyword, variable] : {std::pair{"passfile", "PGPASSFILE"}, std::pair{"sslkey", "PGSSLKEY"}}) {
+    const auto given = std::ranges::find(keywords, keyword, &address::Pairs::value_type::first);
+    const char* path = given != keywords.end() ? given->second.c_str() : std::getenv(variable);
+    if (path != nullptr) files.emplace_back(keyword, path);
+  }
+  return files;
 }
 
 // One line, and no secret in it.
@@ -163,6 +175,7 @@ Result<Address> read_address(std::string_view url) {
     const std::string before = given == read->keywords.end() ? "" : given->second + " ";
     read->keywords.emplace_back("options", before + address::as_options(read->settings));
   }
+  address.secret_files = secret_files_of(read->keywords);
   address.handle = mint_commit();
   address.conninfo = address::conninfo(read->keywords) + "client_encoding=UTF8";
   return address;
@@ -285,13 +298,23 @@ int Session::server_version() const { return inside_->connection->server_version
 
 Answer<std::unique_ptr<Session>> Session::open(const Address& address, Deadlines& deadlines) {
   auto inside = std::make_unique<Inside>(address, deadlines);
+  std::vector<PrivateCopy> copies;
+  address::Pairs replaced;  // of two values for a keyword, libpq takes the last
+  for (const auto& [keyword, path] : address.secret_files) {
+    if (auto copy = PrivateCopy::of(path)) {
+      replaced.emplace_back(keyword, copy->path());
+      copies.push_back(*std::move(copy));
+    }
+  }
   try {
-    inside->connection =
-        std::make_unique<pqxx::connection>(address.conninfo + " application_name='" + address.name() + "'");
+    inside->connection = std::make_unique<pqxx::connection>(address.conninfo + " " + address::conninfo(replaced) +
+                                                            "application_name='" + address.name() + "'");
     never_reconnect(*inside->connection);
     inside->silence = std::make_unique<Silence>(*inside->connection);
   } catch (const std::exception& error) {
-    return std::unexpected(Failure{Failure::Kind::kLost, "", tidy(error.what(), address.secrets), false});
+    std::string said = error.what();
+    for (const PrivateCopy& copy : copies) said = copy.with_original_name(std::move(said));
+    return std::unexpected(Failure{Failure::Kind::kLost, "", tidy(said, address.secrets), false});
   }
   inside->socket = ::fcntl(inside->connection->sock(), F_DUPFD_CLOEXEC, 0);
   if (inside->socket < 0) return std::unexpected(inside->lose("no descriptor is left"));

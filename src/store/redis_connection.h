@@ -22,7 +22,7 @@ namespace syzygy {
 using RedisCommand = std::vector<std::string_view>;  // its words; what they show must outlive the call
 using RedisDeadline = std::chrono::steady_clock::time_point;
 
-// Certificates and keys, read once.
+// Certificates and keys, as their files were when it was made.
 class RedisTls {
  public:
   // Null where the URL asks for no TLS. Error: kInvalidArgument STORE_TLS_INVALID, a file that cannot be used.

@@ -46,6 +46,16 @@ Result<void> read_password(RedisLogin& login) {
                  {{"path", login.password_file}});
 }
 
+// With the password that its file holds now, so that a rotated one is used for the next connection.
+Result<RedisLogin> current_login(RedisLogin login) {
+  if (auto read = read_password(login); !read) return std::unexpected(std::move(read.error()));
+  return login;
+}
+
+// After startup an unusable file is an outage, not a usage error: it may be in the middle of being replaced.
+std::unexpected<Error> as_outage(const Error& error) { return std::unexpected(unavailable(error.message)); }
+
+// The commands refer to `login`.
 std::vector<RedisCommand> login_of(const RedisLogin& login) {
   if (login.password.empty() && login.user.empty()) return {};
   if (login.user.empty()) return {{"AUTH", login.password}};
@@ -66,11 +76,11 @@ bool is_elsewhere(const redisReply& reply) {
 }
 
 Result<std::unique_ptr<RedisRoute>> RedisRoute::make(RedisUrl url) {
-  if (auto read = read_password(url.login); !read) return std::unexpected(std::move(read.error()));
-  if (auto read = read_password(url.sentinel_login); !read) return std::unexpected(std::move(read.error()));
-  auto tls = RedisTls::make(url);
-  if (!tls) return std::unexpected(std::move(tls.error()));
-  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url), *std::move(tls)));
+  for (const RedisLogin* login : {&url.login, &url.sentinel_login}) {
+    if (auto read = current_login(*login); !read) return std::unexpected(std::move(read.error()));
+  }
+  if (auto tls = RedisTls::make(url); !tls) return std::unexpected(std::move(tls.error()));
+  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url)));
 }
 
 RedisServer RedisRoute::server() const {
@@ -86,7 +96,9 @@ std::string RedisRoute::where() const {
 // ---- connections ----
 
 Result<std::unique_ptr<RedisConnection>> RedisRoute::open(const RedisEndpoint& endpoint, RedisDeadline deadline) {
-  auto connection = std::make_unique<RedisConnection>(endpoint, tls_, url_.tls_name);
+  auto tls = RedisTls::make(url_);
+  if (!tls) return as_outage(tls.error());
+  auto connection = std::make_unique<RedisConnection>(endpoint, *std::move(tls), url_.tls_name);
   if (auto connected = connection->connect(deadline); !connected) return std::unexpected(std::move(connected.error()));
   return connection;
 }
@@ -196,7 +208,9 @@ Result<RedisEndpoint> RedisRoute::master_by(const RedisEndpoint& sentinel, Redis
   auto connection = open(sentinel, deadline);
   if (!connection) return std::unexpected(std::move(connection.error()));
   const std::string where = to_string(sentinel);
-  std::vector<RedisCommand> commands = login_of(url_.sentinel_login);
+  const auto login = current_login(url_.sentinel_login);
+  if (!login) return as_outage(login.error());
+  std::vector<RedisCommand> commands = login_of(*login);
   const std::size_t logins = commands.size();
   commands.push_back({"SENTINEL", "get-master-addr-by-name", url_.master});
   auto replies = (*connection)->ask(commands, deadline);
@@ -224,7 +238,9 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   auto connection = open(endpoint, deadline);
   if (!connection) return connection;
   const std::string where = to_string(endpoint);
-  std::vector<RedisCommand> commands = login_of(url_.login);
+  const auto login = current_login(url_.login);
+  if (!login) return as_outage(login.error());
+  std::vector<RedisCommand> commands = login_of(*login);
   const std::size_t logins = commands.size();
   const std::string database = std::to_string(url_.database);
   if (url_.database != 0) commands.push_back({"SELECT", database});
@@ -356,7 +372,9 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask_once_
     const RedisEndpoint& there, std::span<const RedisCommand> commands, RedisDeadline deadline) {
   auto connection = open(there, deadline);
   if (!connection) return std::unexpected(Failed{.sent = false, .error = std::move(connection.error())});
-  std::vector<RedisCommand> asking = login_of(url_.login);
+  const auto login = current_login(url_.login);
+  if (!login) return std::unexpected(Failed{.sent = false, .error = as_outage(login.error()).error()});
+  std::vector<RedisCommand> asking = login_of(*login);
   const std::size_t logins = asking.size();
   for (const RedisCommand& command : commands) {
     asking.push_back({"ASKING"});

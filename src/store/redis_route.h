@@ -20,8 +20,8 @@ namespace syzygy {
 
 class RedisRoute {
  public:
-  // Reads the files that the URL names (passwords, certificates). Errors: kInvalidArgument STORE_TLS_INVALID or
-  // STORE_PASSWORD_FILE.
+  // Checks the files that the URL names (passwords, certificates); each new connection reads them again. Errors:
+  // kInvalidArgument STORE_TLS_INVALID or STORE_PASSWORD_FILE.
   static Result<std::unique_ptr<RedisRoute>> make(RedisUrl url);
 
   using Failed = RedisConnection::Lost;  // `sent`: the server may have done some of it
@@ -53,7 +53,7 @@ class RedisRoute {
  private:
   using Connected = Result<std::unique_ptr<RedisConnection>>;
 
-  RedisRoute(RedisUrl url, std::shared_ptr<RedisTls> tls) : url_(std::move(url)), tls_(std::move(tls)) {}
+  explicit RedisRoute(RedisUrl url) : url_(std::move(url)) {}
 
   Connected take(RedisDeadline deadline);
   void put_back(std::unique_ptr<RedisConnection> connection);
@@ -70,7 +70,6 @@ class RedisRoute {
   void learn_nodes(const redisReply& slots, const RedisEndpoint& asked);
 
   const RedisUrl url_;
-  const std::shared_ptr<RedisTls> tls_;
   const std::string handle_ = mint_commit();
 
   mutable std::mutex mutex_;  // guards what follows; never held while the network is used
