@@ -282,22 +282,18 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
       const auto duration = read_duration(text);
       if (!duration) return bad("waits_longer_than: " + duration.error().message);
       receiver.waits_longer_than = *duration;
-    } else if (name == "secret_file" || name == "ca_file") {
-      auto content = read_file(text, name == "ca_file" ? "CA of a receiver" : "secret of a receiver");
-      if (!content) return bad(name + ": " + content.error().message);
-      if (name == "ca_file") {
-        receiver.ca = *std::move(content);
-      } else {
-        receiver.secret = only_line(as_written(*content).value_or(""));
-        if (receiver.secret.size() < 16) return bad("secret_file must hold one line of at least 16 characters");
-      }
+    } else if (name == "url_file" || name == "secret_file" || name == "ca_file") {
+      if (text.empty()) return bad(name + " must not be empty");
+      (name == "url_file" ? receiver.url_file : name == "ca_file" ? receiver.ca_file : receiver.secret_file) = text;
     } else {
       return bad(printable(name) +
-                 " is not known; there are url, format, kinds, targets, waits_longer_than, secret_file and ca_file");
+                 " is not known; there are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
+                 "ca_file");
     }
   }
-  if (receiver.address.empty()) return bad("url is missing");
-  return receiver;
+  if (receiver.address.empty() && receiver.url_file.empty()) return bad("url is missing; set url or url_file");
+  if (!receiver.address.empty() && !receiver.url_file.empty()) return bad("url and url_file are both set; remove one");
+  return notify::with_files_read(std::move(receiver));
 }
 
 // The file's values as texts, by name. Errors name the file, and the line where there is one.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
 #include <deque>
 #include <map>
 #include <mutex>
@@ -15,6 +16,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/name.h"
 #include "base/sha256.h"
 #include "notify/claims.h"
 #include "notify/news.h"
@@ -34,18 +36,23 @@ struct Sent {
   bool taken = false;
   bool worth_another = false;
   std::string why;
+  Duration retry_after{0};
 };
 
 Sent send(const Receiver& to, const News& news, int stop) {
   const std::string body = body_of(news, to.format);
   const std::string signature = to.secret.empty() ? "" : "Syzygy-Signature: " + signature_of(body, to.secret) + "\r\n";
-  const auto status = post(to.url, body, signature, to.ca, kPostTimeout, stop);
-  if (!status) return {false, true, status.error().message};
-  if (*status >= 200 && *status < 300) return {true, false, ""};
-  const bool passing = *status >= 500 || *status == 408 || *status == 425 || *status == 429;
-  const bool elsewhere = *status >= 300 && *status < 400;
-  return {false, passing,
-          fmt::format("it answers {}{}", *status, elsewhere ? ": it has moved, and redirects are not followed" : "")};
+  const auto proxy = proxy_for(to.url, [](const char* name) { return std::getenv(name); });
+  if (!proxy) return {false, false, proxy.error().message};
+  const std::string via = *proxy ? " (through the proxy " + legible((*proxy)->url.place()) + ")" : "";
+  const auto reply = post(to.url, *proxy, body, signature, to.ca, kPostTimeout, stop);
+  if (!reply) return {false, true, reply.error().message + via};
+  const int status = reply->status;
+  if (status < 300) return {true, false, ""};
+  const bool passing = status >= 500 || status == 408 || status == 425 || status == 429;
+  const std::string text = status < 400 ? "it has moved, and redirects are not followed" : error_text(*reply, to.url);
+  return {false, passing, fmt::format("it answers {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
+          passing ? retry_delay(*reply, system_now()) : Duration{0}};
 }
 
 }  // namespace
@@ -53,13 +60,9 @@ Sent send(const Receiver& to, const News& news, int stop) {
 class Notifier::Line {
  public:
   Line(Notifier& of, Store& store, const Receiver& to, Log log)
-      : of_(of),
-        store_(store),
-        to_(to),
-        log_(std::move(log)),
-        claims_(store, "notify/" + sha256_hex(to.address).substr(0, 32), mint_commit()),
-        stop_(::eventfd(0, EFD_CLOEXEC)),
-        thread_([this] { run(); }) {}
+      : of_(of), store_(store), to_(to), log_(std::move(log)), stop_(::eventfd(0, EFD_CLOEXEC)), thread_([this] {
+          run();
+        }) {}
 
   ~Line() {
     {
@@ -105,6 +108,7 @@ class Notifier::Line {
       }
       for (const auto& [target, state] : newest) take(*state);
       ripen();
+      if (Steady::now() < resume_at_) continue;
       if (const auto due = std::ranges::find_if(jobs_, [](const Job& job) { return job.next <= Steady::now(); });
           due != jobs_.end()) {
         work(due);
@@ -114,7 +118,7 @@ class Notifier::Line {
 
   [[nodiscard]] Steady::time_point next_look() const {
     auto at = Steady::now() + (waits_.empty() ? kPauseMax : kLooksForWaits);
-    for (const Job& job : jobs_) at = std::min(at, job.next);
+    for (const Job& job : jobs_) at = std::min(at, std::max(job.next, resume_at_));
     return at;
   }
 
@@ -165,7 +169,9 @@ class Notifier::Line {
   void work(const std::deque<Job>::iterator& due) {
     Job& job = *due;
     const Duration pause = std::min(kFirstPause * (1 << job.attempts), kPauseMax);
-    const auto claim = claims_.claim(job.news.id, pause + 3 * kPostTimeout);
+    read_files_again();
+    Claims claims(store_, "notify/" + sha256_hex(destination_.address).substr(0, 32), claimant_);
+    const auto claim = claims.claim(job.news.id, pause + 3 * kPostTimeout);
     if (!claim) {
       job.next = Steady::now() + kFirstPause;  // the store is away
       return;
@@ -178,8 +184,11 @@ class Notifier::Line {
       job.next = Steady::now() + kPostTimeout;
       return;
     }
-    const Sent sent = send(to_, job.news, stop_);
+    const Sent sent = send(destination_, job.news, stop_);
+    resume_at_ = Steady::now() + sent.retry_after;
     if (!sent.taken && sent.worth_another && ++job.attempts < kAttempts) {
+      // Otherwise another daemon would take the message over, and send it too early.
+      if (sent.retry_after > pause) (void)claims.claim(job.news.id, sent.retry_after + 3 * kPostTimeout);
       job.next = Steady::now() + pause;
       return;
     }
@@ -188,20 +197,28 @@ class Notifier::Line {
     } else {
       give_up(job, sent.why);
     }
-    (void)claims_.settle(job.news.id);  // where that fails it is told again by another daemon, or after a restart
+    (void)claims.settle(job.news.id);  // where that fails it is told again by another daemon, or after a restart
     jobs_.erase(due);
+  }
+
+  void read_files_again() {
+    if (auto fresh = with_files_read(to_)) {
+      destination_ = *std::move(fresh);
+    } else if (log_) {
+      log_("the previous values are used: " + fresh.error().message, destination_.shown_as(), "");
+    }
   }
 
   void give_up(const Job& job, const std::string& why) {
     ++of_.failed_;
-    if (log_) log_("a notification was not delivered: " + why, to_.shown_as(), job.news.id);
+    if (log_) log_("a notification was not delivered: " + why, destination_.shown_as(), job.news.id);
   }
 
   Notifier& of_;
   Store& store_;
   const Receiver to_;
   const Log log_;
-  Claims claims_;
+  const std::string claimant_ = mint_commit();
   const int stop_;
   Instant began_;
 
@@ -209,6 +226,8 @@ class Notifier::Line {
   std::map<std::string, std::set<std::string>> told_;  // ids of what the target's state is news of, and was taken up
   std::vector<News> waits_;                            // that are not long enough yet
   std::deque<Job> jobs_;
+  Receiver destination_ = to_;    // with what its files held last
+  Steady::time_point resume_at_;  // Retry-After applies to all messages for this receiver
 
   std::mutex mutex_;
   std::condition_variable came_;

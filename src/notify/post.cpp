@@ -11,6 +11,7 @@
 #include <boost/beast/http.hpp>
 #include <cstring>
 #include <exception>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -26,6 +27,7 @@ using asio::ip::tcp;
 using Trouble = boost::system::error_code;
 
 constexpr std::uint32_t kHeadBytesMax = 64 << 10;
+constexpr std::size_t kBodyBytesRead = 4 << 10;
 constexpr auto kTold = asio::as_tuple(asio::use_awaitable);
 
 std::unexpected<Error> not_sent(std::string why) {
@@ -114,28 +116,66 @@ asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, co
   co_return not_sent(std::string("its certificate is not accepted: ") + ::X509_verify_cert_error_string(verdict));
 }
 
+std::unexpected<Error> no_reply(const Trouble& trouble) {
+  if (trouble == http::error::end_of_stream || trouble == asio::ssl::error::stream_truncated) {
+    return not_sent("it hung up without an answer");
+  }
+  const bool of_http = trouble.category() == http::make_error_code(http::error::bad_version).category();
+  return not_sent(of_http ? "what it answers is not HTTP" : trouble.message());
+}
+
+// Fills `reply` as it arrives, so that the status is known even if the body never comes.
 template <class Stream>
-asio::awaitable<Result<int>> ask(Stream& stream, std::string_view request) {
+asio::awaitable<Result<void>> ask(Stream& stream, std::string_view request, Reply& reply) {
   if (const auto [trouble, sent] = co_await asio::async_write(stream, asio::buffer(request), kTold); trouble) {
     co_return not_sent(trouble.message());
   }
-  boost::beast::flat_buffer buffer;
-  http::response_parser<http::empty_body> answer;
-  answer.header_limit(kHeadBytesMax);
-  const auto [trouble, read] = co_await http::async_read_header(stream, buffer, answer, kTold);
-  if (!trouble) co_return static_cast<int>(answer.get().result_int());
-  if (trouble == http::error::end_of_stream || trouble == asio::ssl::error::stream_truncated) {
-    co_return not_sent("it hung up without an answer");
+  boost::beast::flat_buffer buffer(kHeadBytesMax);
+  std::optional<http::response_parser<http::buffer_body>> answer;
+  while (!answer || answer->get().result_int() < 200) {
+    answer.emplace();
+    answer->header_limit(kHeadBytesMax);
+    answer->body_limit(std::numeric_limits<std::uint64_t>::max());
+    const auto [trouble, read] = co_await http::async_read_header(stream, buffer, *answer, kTold);
+    if (trouble) co_return no_reply(trouble);
   }
-  const bool of_http = trouble.category() == http::make_error_code(http::error::bad_version).category();
-  co_return not_sent(of_http ? "what it answers is not HTTP" : trouble.message());
+  reply.status = static_cast<int>(answer->get().result_int());
+  reply.retry_after = std::string(answer->get()[http::field::retry_after]);
+  if (reply.status < 400) co_return Result<void>();
+  std::string body(kBodyBytesRead, '\0');
+  answer->get().body().data = body.data();
+  answer->get().body().size = body.size();
+  co_await http::async_read(stream, buffer, *answer, kTold);
+  reply.body = body.substr(0, body.size() - answer->get().body().size);
+  co_return Result<void>();
 }
 
-asio::awaitable<Result<int>> exchange(asio::io_context& io, const Url& url, std::string_view request,
-                                      const std::string& ca, const char*& late) {
+std::string proxy_headers(const Proxy& proxy) {
+  return proxy.authorization.empty() ? "" : "Proxy-Authorization: " + proxy.authorization + "\r\n";
+}
+
+// Connects to the proxy and, for HTTPS, has it open a tunnel to the receiver.
+asio::awaitable<Result<void>> connect_through(asio::io_context& io, tcp::socket& socket, const Proxy& proxy,
+                                              const Url& url, const char*& late) {
+  Result<void> ok = co_await connect(io, socket, proxy.url, late);
+  if (ok && url.tls) {
+    const std::string request =
+        fmt::format("CONNECT {0}:{1} HTTP/1.1\r\nHost: {0}:{1}\r\nUser-Agent: syzygyd\r\n{2}\r\n",
+                    url.host.contains(':') ? "[" + url.host + "]" : url.host, url.port, proxy_headers(proxy));
+    Reply reply;
+    ok = co_await ask(socket, request, reply);
+    if (ok && reply.status >= 300) ok = not_sent(fmt::format("the proxy answers {} to CONNECT", reply.status));
+  }
+  co_return ok;
+}
+
+asio::awaitable<Result<void>> exchange(asio::io_context& io, const Url& url, const std::optional<Proxy>& proxy,
+                                       std::string_view request, const std::string& ca, Reply& reply,
+                                       const char*& late) {
   tcp::socket socket(io);
-  if (auto ok = co_await connect(io, socket, url, late); !ok) co_return std::unexpected(ok.error());
-  if (!url.tls) co_return co_await ask(socket, request);
+  auto connecting = proxy ? connect_through(io, socket, *proxy, url, late) : connect(io, socket, url, late);
+  if (auto ok = co_await std::move(connecting); !ok) co_return ok;
+  if (!url.tls) co_return co_await ask(socket, request, reply);
   asio::ssl::context context(asio::ssl::context::tls_client);
   context.set_options(asio::ssl::context::no_tlsv1 | asio::ssl::context::no_tlsv1_1);
   context.set_verify_mode(asio::ssl::verify_peer);
@@ -147,17 +187,20 @@ asio::awaitable<Result<int>> exchange(asio::io_context& io, const Url& url, std:
   }
   asio::ssl::stream<tcp::socket&> stream(socket, context);
   if (auto ok = co_await secure(stream, url); !ok) co_return std::unexpected(ok.error());
-  co_return co_await ask(stream, request);
+  co_return co_await ask(stream, request, reply);
 }
 
 }  // namespace
 
-Result<int> post(const Url& url, std::string_view body, std::string_view more_headers, const std::string& ca,
-                 Duration timeout, int stop) {
+Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::string_view body,
+                   std::string_view more_headers, const std::string& ca, Duration timeout, int stop) {
+  const bool forwarded = proxy && !url.tls;  // the proxy reads the request itself
   const std::string request = fmt::format(
-      "POST {} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n"
-      "User-Agent: syzygyd\r\nConnection: close\r\n{}\r\n{}",
-      url.target, url.place(), body.size(), more_headers, body);
+      "POST {}{} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n"
+      "User-Agent: syzygyd\r\nConnection: close\r\n{}{}\r\n{}",
+      forwarded ? "http://" + url.place() : "", url.target, url.place(), body.size(),
+      forwarded ? proxy_headers(*proxy) : "", more_headers, body);
+  Reply reply;
   asio::io_context io(1);
   asio::cancellation_signal cancel;
   std::string cut_short;
@@ -174,14 +217,16 @@ Result<int> post(const Url& url, std::string_view body, std::string_view more_he
   timer.async_wait(end(late));
   std::optional<Watched> stopped;
   if (stop >= 0) stopped.emplace(io, stop).readable(end(stops));
-  Result<int> status;
-  const auto take = [&](const std::exception_ptr& cancelled, Result<int> came) {
-    status = !cut_short.empty() || cancelled ? not_sent(cut_short) : std::move(came);
+  Result<void> ended;
+  const auto take = [&](const std::exception_ptr& cancelled, Result<void> came) {
+    ended = !cut_short.empty() || cancelled ? not_sent(cut_short) : std::move(came);
     io.stop();
   };
-  asio::co_spawn(io, exchange(io, url, request, ca, late), asio::bind_cancellation_slot(cancel.slot(), take));
+  asio::co_spawn(io, exchange(io, url, proxy, request, ca, reply, late),
+                 asio::bind_cancellation_slot(cancel.slot(), take));
   io.run();
-  return status;
+  if (!ended && reply.status == 0) return std::unexpected(std::move(ended.error()));
+  return reply;
 }
 
 }  // namespace syzygy::notify

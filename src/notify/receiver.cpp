@@ -1,9 +1,14 @@
 #include "notify/receiver.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <memory>
+#include <system_error>
 
 #include "access/identity.h"
 #include "base/name.h"
+#include "base/written.h"
 
 namespace syzygy::notify {
 namespace {
@@ -12,7 +17,50 @@ std::unexpected<Error> no_url(std::string why) {
   return failure(ErrorCode::kInvalidArgument, "URL_INVALID", std::move(why));
 }
 
+std::unexpected<Error> unusable(const std::string& key, const std::string& path, const std::string& why) {
+  return failure(ErrorCode::kInvalidArgument, "RECEIVER_FILE", key + " " + printable(path, 200) + " " + why);
+}
+
+Result<std::string> read_text(const std::string& key, const std::string& path) {
+  constexpr std::size_t kBytesMax = 1 << 20;
+  std::string bytes(kBytesMax + 1, '\0');
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"), &std::fclose);
+  if (file) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
+  if (!file || std::ferror(file.get()) != 0) {
+    return unusable(key, path, "cannot be read: " + std::generic_category().message(errno));
+  }
+  if (bytes.size() > kBytesMax) return unusable(key, path, "is larger than 1 MiB");
+  auto text = as_written(bytes);
+  if (!text) return unusable(key, path, text.error());
+  return *std::move(text);
+}
+
 }  // namespace
+
+Result<Receiver> with_files_read(Receiver receiver) {
+  if (!receiver.url_file.empty()) {
+    const auto text = read_text("url_file", receiver.url_file);
+    if (!text) return std::unexpected(text.error());
+    receiver.address = only_line(*text);
+    auto url = read_url(receiver.address);
+    if (!url) return unusable("url_file", receiver.url_file, "has a URL that " + url.error().message);
+    receiver.url = *std::move(url);
+  }
+  if (!receiver.secret_file.empty()) {
+    const auto text = read_text("secret_file", receiver.secret_file);
+    if (!text) return std::unexpected(text.error());
+    receiver.secret = only_line(*text);
+    if (receiver.secret.size() < 16) {
+      return unusable("secret_file", receiver.secret_file, "must hold one line of at least 16 characters");
+    }
+  }
+  if (!receiver.ca_file.empty()) {
+    auto text = read_text("ca_file", receiver.ca_file);
+    if (!text) return std::unexpected(text.error());
+    receiver.ca = *std::move(text);
+  }
+  return receiver;
+}
 
 Result<Url> read_url(std::string_view text) {
   Url url;

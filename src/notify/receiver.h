@@ -43,9 +43,16 @@ struct Receiver {
   Duration waits_longer_than{900'000};
   std::string secret;  // of the signature; empty: none
   std::string ca;      // PEM; empty: the system's
+  // Where `address`, `secret` and `ca` come from; empty: not from a file.
+  std::string url_file;
+  std::string secret_file;
+  std::string ca_file;
 
   [[nodiscard]] std::string shown_as() const;  // "https://hooks.example.com"
   [[nodiscard]] bool wants(Kind kind, std::string_view target) const;
 };
+
+// `receiver` with what its files hold now. The error begins with the key, and never quotes a file's content.
+Result<Receiver> with_files_read(Receiver receiver);
 
 }  // namespace syzygy::notify

@@ -28,7 +28,7 @@ MAY_INCLUDE = {
     "src/applier": {"applier", "history", "db", "migration", "address", "base"},
     "src/engine": {"engine", "round", "store", "base"},
     "src/api": {"api", "access", "engine", "round", "base"},
-    "src/notify": {"notify", "access", "api", "engine", "round", "store", "base"},
+    "src/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
     "src/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},

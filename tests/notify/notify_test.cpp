@@ -1,8 +1,12 @@
 // What is news, what is sent of it, and who sends it.
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "notify/claims.h"
 #include "notify/news.h"
+#include "notify/proxy.h"
+#include "notify/reply.h"
 #include "store/memory.h"
 
 namespace syzygy::notify {
@@ -91,6 +95,64 @@ TEST(Receiver, AddressesAreReadOrRefused) {
   EXPECT_TRUE(receiver.wants(Kind::kFailed, "orders-prod"));
   EXPECT_FALSE(receiver.wants(Kind::kApplied, "orders-prod"));
   EXPECT_FALSE(receiver.wants(Kind::kFailed, "billing"));
+}
+
+// The proxy's place and authorization, "direct", or the error.
+std::string route_to(const char* url, const std::map<std::string, std::string>& variables) {
+  const auto proxy = proxy_for(read_url(url).value(), [&](const char* name) {
+    return variables.contains(name) ? variables.at(name).c_str() : nullptr;
+  });
+  if (!proxy) return proxy.error().message;
+  return *proxy ? (*proxy)->url.place() + (*proxy)->authorization : "direct";
+}
+
+TEST(Proxy, IsChosenByTheScheme) {
+  EXPECT_EQ(route_to("https://a.example", {}), "direct");
+  EXPECT_EQ(route_to("https://a.example", {{"HTTPS_PROXY", "http://p:3128/"}}), "p:3128");
+  EXPECT_EQ(route_to("https://a.example", {{"HTTPS_PROXY", "p:1"}, {"https_proxy", "q:2"}}), "q:2");
+  EXPECT_EQ(route_to("https://a.example", {{"HTTP_PROXY", "p:1"}}), "direct");
+  EXPECT_EQ(route_to("http://a.example", {{"HTTP_PROXY", "p:1"}}), "p:1");
+  EXPECT_EQ(route_to("http://a.example", {{"HTTP_PROXY", "http://Aladdin:open%20sesame@p:1"}}),
+            "p:1Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");  // RFC 7617
+  const std::string refused = route_to("https://a.example", {{"HTTPS_PROXY", "socks5://u:sesame@p:1"}});
+  EXPECT_TRUE(refused.starts_with("HTTPS_PROXY must have the form") && !refused.contains("sesame")) << refused;
+}
+
+TEST(Proxy, IsBypassedForLoopbackAndNoProxy) {
+  const auto is_direct = [](const char* url, const char* no_proxy) {
+    return route_to(url, {{"HTTPS_PROXY", "p:1"}, {"NO_PROXY", no_proxy}}) == "direct";
+  };
+  for (const char* url : {"https://localhost", "https://127.0.0.2:8", "https://[::1]"}) EXPECT_TRUE(is_direct(url, ""));
+  for (const char* list : {"*", "hooks.a.example", "a.example", ".a.example", "*.A.example", "x, a.example:443"}) {
+    EXPECT_TRUE(is_direct("https://Hooks.a.example", list)) << list;
+  }
+  for (const char* list : {"", ",", ".", "s.a.example", "a.example:80", "b.example", "0.0.0.0/0"}) {
+    EXPECT_FALSE(is_direct("https://hooks.a.example", list)) << list;
+  }
+  for (const char* list : {"192.0.2.9", "192.0.2.9:443", "192.0.2.8/29"})
+    EXPECT_TRUE(is_direct("https://192.0.2.9", list)) << list;
+  for (const char* list : {"2.9", "192.0.2.0/29", "192.0.2.9/33", "::/0"})
+    EXPECT_FALSE(is_direct("https://192.0.2.9", list)) << list;
+  EXPECT_TRUE(is_direct("https://[2001:db8::1]", "2001:db8::/32"));
+}
+
+TEST(Reply, RetryAfterIsSecondsOrADate) {
+  const auto delay = [](const char* header) { return retry_delay({429, header, ""}, Instant{60'000}); };
+  EXPECT_EQ(delay("30"), Duration{30'000});
+  EXPECT_EQ(delay("Thu, 01 Jan 1970 00:03:00 GMT"), Duration{120'000});
+  EXPECT_EQ(delay("99999999999999999999"), kRetryAfterMax);
+  for (const char* header : {"", "-1", "soon", "Thu, 01 Jan 1970 00:00:00 GMT"})
+    EXPECT_EQ(delay(header), Duration{0}) << header;
+}
+
+TEST(Reply, TheErrorTextHasNoPartOfTheUrl) {
+  const Url url = read_url("https://a.example/services/T0001/T0001sesame?key=open%2Bup").value();
+  EXPECT_EQ(error_text({404, "", "channel_not_found\n"}, url), "channel_not_found");
+  const std::string echo = error_text({404, "", "Cannot POST " + url.target + " (open+up)\x1b"}, url);
+  EXPECT_TRUE(echo.starts_with("Cannot POST")) << echo;
+  for (const char* part : {"T0001", "sesame", "open", "\x1b"}) EXPECT_FALSE(echo.contains(part)) << echo;
+  EXPECT_EQ(error_text({502, "", "<html>Bad Gateway</html>"}, url), "");
+  EXPECT_EQ(error_text({500, "", std::string(4'000, 'x')}, url).size(), 200U);
 }
 
 TEST(Claims, OneOfSeveralSendsAndAnotherTakesOver) {

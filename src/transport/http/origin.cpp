@@ -65,14 +65,17 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
   if (!origin.empty()) {
     const std::size_t scheme = origin.find("://");
     if (scheme == std::string_view::npos || !same(origin.substr(scheme + 3), host_header)) {
-      return Problem{403,
-                     "ORIGIN_REFUSED",
-                     fmt::format("The request comes from a web page of another origin ({}). Only this daemon's own "
-                                 "dashboard may call it from a browser.",
-                                 printable(origin, 200)),
-                     {{"origin", printable(origin, 200)}},
-                     {},
-                     {}};
+      return Problem{
+          403,
+          "ORIGIN_REFUSED",
+          fmt::format(
+              "The request comes from a web page of another origin ({}). Only this daemon's own "
+              "dashboard may call it from a browser. If this is the dashboard behind a reverse proxy, make the proxy "
+              "forward the browser's Host header instead of \"{}\" (nginx: proxy_set_header Host $http_host;).",
+              printable(origin, 200), printable(host_header, 200)),
+          {{"origin", printable(origin, 200)}},
+          {},
+          {}};
     }
   }
   return std::nullopt;

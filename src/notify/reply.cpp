@@ -1,0 +1,53 @@
+#include "notify/reply.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <ctime>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "address/address.h"
+#include "base/name.h"
+
+namespace syzygy::notify {
+namespace {
+
+constexpr std::size_t kErrorTextBytesMax = 200;
+constexpr std::size_t kSecretBytesMin = 4;
+
+}  // namespace
+
+Duration retry_delay(const Reply& reply, Instant now) {
+  const std::string& text = reply.retry_after;
+  Duration delay{0};
+  if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos) {
+    std::uint32_t seconds = UINT32_MAX;  // stays if the number is larger
+    std::from_chars(text.data(), text.data() + text.size(), seconds);
+    delay = std::chrono::seconds(seconds);
+  } else if (std::tm date{}; ::strptime(text.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &date) != nullptr) {
+    delay = Duration{::timegm(&date) * 1'000 - now.ms};
+  }
+  return std::clamp(delay, Duration{0}, kRetryAfterMax);
+}
+
+std::string error_text(const Reply& reply, const Url& url) {
+  std::string text(address::trimmed(reply.body));
+  if (text.starts_with('<')) return {};
+  std::vector<std::string> secrets;
+  for (std::string_view rest = url.target; !rest.empty();) {
+    const std::string part(rest.substr(0, rest.find_first_of("/?&=")));
+    rest.remove_prefix(std::min(rest.size(), part.size() + 1));
+    std::string decoded;
+    if (!address::decode(part, decoded)) decoded.clear();
+    for (const std::string& spelling : {part, decoded}) {
+      if (spelling.size() >= kSecretBytesMin) secrets.push_back(spelling);
+    }
+  }
+  std::ranges::sort(secrets, std::greater{}, &std::string::size);  // one may contain another
+  text = address::without(std::move(text), secrets);
+  return legible(std::string_view(text).substr(0, kErrorTextBytesMax));
+}
+
+}  // namespace syzygy::notify

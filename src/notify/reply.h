@@ -1,0 +1,26 @@
+// reply.h - what a receiver answered, and what of it is used. Pure.
+#pragma once
+
+#include <string>
+
+#include "base/time.h"
+#include "notify/receiver.h"
+
+namespace syzygy::notify {
+
+inline constexpr Duration kRetryAfterMax{3'600'000};  // a longer Retry-After is shortened to this
+
+struct Reply {
+  int status = 0;
+  std::string retry_after;  // the header's value
+  std::string body;         // its beginning, and only of a failure
+};
+
+// From seconds or an HTTP date; zero if the header is missing or invalid.
+Duration retry_delay(const Reply& reply, Instant now);
+
+// One short line for the log; empty for an HTML page. Receivers often echo the request's path, which may be the secret,
+// so the parts of `url` are removed.
+std::string error_text(const Reply& reply, const Url& url);
+
+}  // namespace syzygy::notify
