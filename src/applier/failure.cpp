@@ -73,6 +73,7 @@ GuardedTarget::Refused GuardedTarget::refusal(SqlError error, std::optional<std:
     case Origin::Part::kBegin:
       refused.what = "the begin";
       break;
+    case Origin::Part::kCondition:
     case Origin::Part::kHistory:
     case Origin::Part::kOtherHistory:
       refused.what = "the history";

@@ -27,7 +27,7 @@ namespace syzygy::migration {
 
 // The purpose of a statement, for error reports.
 struct Origin {
-  enum class Part : std::uint8_t { kBegin, kHistory, kOtherHistory, kMigration, kStepEnd, kCommit };
+  enum class Part : std::uint8_t { kBegin, kCondition, kHistory, kOtherHistory, kMigration, kStepEnd, kCommit };
   Part part = Part::kHistory;
   std::size_t statement = 0;                       // kMigration: its index in the step
   std::optional<std::size_t> lock = std::nullopt;  // kMigration: the lock that was requested on its behalf

@@ -133,7 +133,8 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_together(const Co
   if (done && own && db_->table_locking() != nullptr)
     done = db_->table_locking()->limit_lock_wait(options_.lock_timeout);
   if (done) done = submit_statements(context, own ? from + 1 : from, end, waiting, waits);
-  if (done) done = own ? db_->send() : db_->commit_unflushed(waits);
+  if (done && !own) done = db_->submit({"commit", from}, waits);
+  if (done) done = db_->send();
   if (done) return {};
   db_->rollback();
   return std::unexpected(refusal(std::move(done.error()), from, ""));

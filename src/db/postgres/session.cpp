@@ -67,7 +67,7 @@ SqlError::Kind kind_of(std::string_view state) {
   if (state == "55P03" || state == "40P01" || state == "40001") return SqlError::Kind::kLockTimeout;
   if (state == "42501") return SqlError::Kind::kRights;
   if (state == "25006") return SqlError::Kind::kReadOnly;
-  return state == kStateUnmet ? SqlError::Kind::kUnmet : SqlError::Kind::kRefused;
+  return SqlError::Kind::kRefused;
 }
 
 // Asks the server to stop what runs. PQcancel makes a connection of its own and waits for the server's end of it: where

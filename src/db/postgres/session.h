@@ -27,7 +27,6 @@ namespace syzygy::migration {
 // The SQLSTATEs that Syzygy's own PL/pgSQL raises.
 inline constexpr std::string_view kStateProgress = "SY000";  // a notice, sent only to flush the server's output
 inline constexpr std::string_view kStateWarning = "SY001";   // a notice for on_warning
-inline constexpr std::string_view kStateUnmet = "SY002";     // an error of kind kUnmet
 
 // After each of these periods of silence the session is lost.
 struct PostgresLimits {

@@ -225,6 +225,7 @@ void PostgresTransactions::attribute(SqlError& error, const PostgresMessage& mes
   }
   error.origin = items[at].origin;
   if (items[at].submitted) return;
+  if (error.origin->part == Origin::Part::kCondition && error.state == "22P02") error.kind = SqlError::Kind::kUnmet;
   error.line = 0;
   if (error.origin->part != Origin::Part::kCommit) error.words.resize(error.words.size() - replies.context.size());
 }
@@ -308,11 +309,12 @@ Sql<void> PostgresTransactions::write_if_exists(const std::string& table, const 
                {Origin::Part::kOtherHistory});
 }
 
+// A failing cast rather than a DO block, of which pg_stat_statements would keep an entry for every batch of a backfill.
 Sql<void> PostgresTransactions::require(const Query& condition) {
-  return defer(as_do(fmt::format("begin if ({}) is not true then raise sqlstate '{}' using message = "
-                                 "'the fence or the history is not what the applier expected'; end if; end",
-                                 with_literals(condition), kStateUnmet)),
-               {});
+  return defer(
+      fmt::format("select (case when {} then '1' else 'the fence or the history is not what Syzygy expected' end)::int",
+                  with_literals(condition)),
+      {Origin::Part::kCondition});
 }
 
 // ---- transactions
