@@ -61,6 +61,8 @@ class Resolve(ParcelsTest):
         resolved = self.succeeds(self.resolve(site, "--database", site.database))
         self.assertIn("recorded step 0003 as applied", resolved.err)
         self.assertIn("step 0004 of this round is still pending", resolved.err)
+        waited = syzygy("wait", "--target", site.target, "--daemon", self.daemon.grpc, "--dir", site.dir, "--timeout", "1s")
+        self.assertNotEqual(waited.code, 0, "0004 is not applied")
         self.assertIn("the fees are in cents", syzygy("history", "--database", site.database).out)
         self.succeeds(site.alone("--pre-deploy"))
         self.assertIn("applied 0002_fax", self.succeeds(site.alone("--post-deploy")).err)

@@ -127,10 +127,10 @@ Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings
   return migration::known_steps(*directory);
 }
 
-// The operator has verified that the interrupted step is complete. Steps that never began stay pending. REQUIRES:
-// claimed and attested.
+// The operator has verified that the interrupted step is complete. If later steps never began, the round becomes
+// FAILED instead, because a success would tell `wait` that they are applied. REQUIRES: claimed and attested.
 Result<void> record_interrupted(const Context& context, migration::Target& target, const Plan& plan,
-                                const v1::ResolveRequest& finish) {
+                                v1::ResolveRequest& finish) {
   if (plan.opaque) return {};
   migration::RunInfo run = run_of(finish);
   auto snapshot = target.snapshot();
@@ -149,7 +149,10 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
   }
   if (!snapshot) return std::unexpected(snapshot.error());
   if (const auto missing = migration::first_missing(plan, *snapshot)) {
-    context.narrator.say("step " + missing->value + " of this round is still pending; rerun the pipeline to apply it");
+    context.narrator.say(
+        "step " + missing->value +
+        " of this round is still pending, so the round ends as failed; rerun the pipeline to apply it");
+    finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
   return {};
 }
@@ -278,7 +281,7 @@ int run_command(const Context& context, const ResolveArgs& args) {
   }
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());
-  if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
+  if (args.verdict == "failed" && !finish.has_found()) {
     context.narrator.say(
         "each party of the round is told once that it failed; its run after that applies what is pending");
   }
