@@ -5,10 +5,11 @@ import signal
 
 from .postgres import Postgres
 from .processes import Process, ScratchDirectory, free_port, listens, wait_until
+from .relay import Relay
 
 
 class Pooler:
-    def __init__(self, server: Postgres) -> None:
+    def __init__(self, server: Postgres | Relay) -> None:
         self._directory = ScratchDirectory("pooler")
         try:
             self.port = free_port()
@@ -26,7 +27,7 @@ class Pooler:
         with open(config, "w", encoding="utf-8") as file:
             file.write(f"[databases]\n* = host=127.0.0.1 port={server}\n"
                        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\nunix_socket_dir =\n"
-                       f"auth_type = trust\nauth_file = {users}\npool_mode = transaction\ndefault_pool_size = 10\n")  # fmt: skip
+                       f"auth_type = trust\nauth_file = {users}\npool_mode = transaction\ndefault_pool_size = 10\nserver_login_retry = 1\n")  # fmt: skip
         user = "postgres" if os.getuid() == 0 else None  # it refuses to run as root
         os.chmod(self._directory.path, 0o755)
         return Process(["/usr/sbin/pgbouncer", config], log, user=user)

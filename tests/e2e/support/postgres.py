@@ -53,11 +53,14 @@ class Postgres:
         # In this order: only root enters a namespace, and whoever becomes another user is not ended with us any more.
         as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups", "--pdeathsig", "KILL", "--"] if user else []
         self._how = [*(self._disk.enter if self._disk else []), *as_user]
-        subprocess.run(self._how + initdb, check=True, stdout=subprocess.DEVNULL, cwd="/")
+        self._create_data(initdb)
         self.port = free_port()
         self._process = self._serve(binaries)
         wait_until("PostgreSQL takes connections or ends", lambda: self._answers() or not self._process.running())
         assert self._process.running(), f"PostgreSQL does not start:\n{self._process.output()}"
+
+    def _create_data(self, initdb: List[str]) -> None:
+        subprocess.run(self._how + initdb, check=True, stdout=subprocess.DEVNULL, cwd="/")
 
     def _serve(self, binaries: str) -> Process:
         settings: List[str] = []
