@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any
 
 import client_rows
+import distance_row
 import load_rows
 import round_rows
 import stall_row
@@ -45,6 +46,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "crowd": lambda: load_rows.crowd(bench),
         "migrate": lambda: client_rows.migrate(bench),
         "stall": lambda: stall_row.stall(bench),
+        "stall distance": lambda: distance_row.distance(bench),
         "lint": lambda: client_rows.lint(bench),
         "idle": lambda: load_rows.idle(bench),
         "presences": lambda: load_rows.presences(bench),

@@ -1,0 +1,145 @@
+"""Syzygy, golang-migrate and dbmate at a distance from the database, while the application is next to it."""
+
+import json
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from figures import MS, Bench, Failed, ms
+from servers import Daemon, Postgres, Process, environment
+from stall_row import STALL_TABLES
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay and the pinned tools of the end-to-end tests
+
+ROUND_TRIP_MS = 80
+QUERIES_PER_SECOND = 200
+SMALL_MIGRATIONS = 20
+SYZYGY, SYZYGY_LOCAL = "**Syzygy**", "Syzygy, next to the database"
+PEERS = ("golang-migrate", "dbmate")
+WAIT, MANY, NOTHING = "longest application wait, 10 ADD COLUMNs in a file", f"{SMALL_MIGRATIONS} small migrations", "nothing to do"
+
+
+@dataclass
+class Project:
+    """One tool with its own database and migrations."""
+
+    directory: Path
+    command: list[object]
+    direct_url: str
+    file_format: Callable[[int, str], tuple[str, str]]  # the name and text of a file, from its number and SQL
+    files: int = 0
+
+    def add(self, sql: str) -> None:
+        self.files += 1
+        name, text = self.file_format(self.files, sql)
+        (self.directory / name).write_text(text)
+
+    def migrate(self) -> int:
+        """Returns the nanoseconds that it took."""
+        began = time.monotonic_ns()
+        _run(*self.command)
+        return time.monotonic_ns() - began
+
+
+def distance(bench: Bench) -> None:
+    from tests.e2e.support.relay import Relay
+
+    with (
+        Daemon(bench, "distance") as daemon,
+        Postgres(bench) as postgres,
+        closing(Relay(postgres.port, ROUND_TRIP_MS / 1000)) as relay,
+    ):
+        ports = {**dict.fromkeys((*PEERS, SYZYGY), relay.port), SYZYGY_LOCAL: postgres.port}
+        projects = {tool: _project(bench, daemon, postgres, tool, f"distance{n}", ports[tool]) for n, tool in enumerate(ports)}
+        _run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
+        samples: dict[str, dict[str, list[int]]] = {tool: {WAIT: [], MANY: [], NOTHING: []} for tool in projects}
+        repetitions = 1 if bench.quick else 5
+        for _ in range(repetitions):  # the tools take turns, so that noise is spread over them
+            for tool, project in projects.items():
+                samples[tool][WAIT].append(_longest_wait(bench, project))
+        for tool, project in projects.items():
+            for n in range(SMALL_MIGRATIONS):
+                project.add(f"ALTER TABLE customers ADD COLUMN small_{n} int;\n")
+            samples[tool][MANY].append(project.migrate())
+            samples[tool][NOTHING] += [project.migrate() for _ in range(repetitions)]
+            _check_applied(postgres, project, repetitions * 10 + SMALL_MIGRATIONS)
+    bench.raw["stall distance"] = samples
+    _report(bench, {tool: {column: statistics.median(values) for column, values in row.items()} for tool, row in samples.items()})
+
+
+def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, database: str, port: int) -> Project:
+    """With the application's tables and the tool's own tables in place."""
+    from tests.e2e.support.tools import tools
+
+    directory = daemon.root / database
+    directory.mkdir()
+    url, direct_url = (f"postgres://bench@127.0.0.1:{each}/{database}?sslmode=disable" for each in (port, postgres.port))
+    _run(postgres.bin / "psql", "-X", "-c", f"create database {database}", postgres.url)
+    if tool == "golang-migrate":
+        command = [Path(tools()) / "migrate", "-path", directory, "-database", url, "up"]
+    elif tool == "dbmate":
+        command = [Path(tools()) / "dbmate", "--url", url, "--migrations-dir", directory, "--no-dump-schema", "migrate"]
+    else:
+        party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
+        command = [bench.build / "client/cli/syzygy", "migrate", *party, "--database", url, "--dir", directory]
+    project = Project(directory, command, direct_url, _dbmate_file if tool == "dbmate" else _up_file)
+    project.add("SELECT 1;\n")
+    project.migrate()
+    (daemon.root / "tables.sql").write_text(STALL_TABLES)
+    _run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", daemon.root / "tables.sql", direct_url)
+    return project
+
+
+def _up_file(number: int, sql: str) -> tuple[str, str]:
+    return f"{number:04}_step.up.sql", sql
+
+
+def _dbmate_file(number: int, sql: str) -> tuple[str, str]:
+    return f"{number:04}_step.sql", f"-- migrate:up\n{sql}\n-- migrate:down\n"
+
+
+def _longest_wait(bench: Bench, project: Project) -> int:
+    project.add("".join(f"ALTER TABLE orders ADD COLUMN extra_{project.files}_{n} int;\n" for n in range(10)))
+    with Process(
+        bench.program("stall_bench"), project.direct_url, QUERIES_PER_SECOND, 0, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as load:
+        if load.line() != "ready":
+            raise Failed("stall_bench failed")
+        time.sleep(0.2)
+        project.migrate()
+        load.child.stdin.close()
+        return max(json.loads(load.line())["waits"])
+
+
+def _check_applied(postgres: Postgres, project: Project, columns: int) -> None:
+    query = "select count(*) from pg_attribute where attname ~ '^(extra|small)_[0-9]'"
+    found = int(_run(postgres.bin / "psql", "-X", "-A", "-t", "-c", query, project.direct_url))
+    if found != columns:
+        raise Failed(f"{project.command[0]} added {found} of {columns} columns")
+
+
+def _report(bench: Bench, medians: dict[str, dict[str, float]]) -> None:
+    def text(column: str, nanoseconds: float) -> str:
+        return ms(nanoseconds) if column == WAIT else f"{nanoseconds / 1e9:.2f} s"
+
+    for column in (WAIT, MANY, NOTHING):
+        goal = min(medians[peer][column] for peer in PEERS)
+        if column == WAIT:
+            goal = min(goal, medians[SYZYGY_LOCAL][column]) + 20 * MS
+        ours = medians[SYZYGY][column]
+        bench.line(f"{ROUND_TRIP_MS} ms away, {column}: {SYZYGY}", text(column, ours), "", f"≤ {text(column, goal)}", ours <= goal)
+    table = [f"| {ROUND_TRIP_MS} ms round trip | {WAIT} | {MANY} | {NOTHING} |", "|---|---|---|---|"]
+    table += [f"| {tool} | {' | '.join(text(*cell) for cell in row.items())} |" for tool, row in medians.items()]
+    bench.headline = "\n".join([bench.headline, "", *table]).lstrip()
+
+
+def _run(*command: object) -> str:
+    done = subprocess.run([str(word) for word in command], env=environment(), capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failed(f"{command[0]}: {done.stdout}{done.stderr}")
+    return done.stdout
