@@ -11,6 +11,8 @@ import psycopg
 class Application:
     """Runs on a thread of its own until close(). The server times the waits, so a slow test process cannot cause a failure."""
 
+    NAME = "shop"
+
     def __init__(self, connect: Callable[[], "psycopg.Connection[Any]"], patience_seconds: float) -> None:
         self.was_blocked = False
         self.writes = 0
@@ -27,7 +29,7 @@ class Application:
     def _run(self) -> None:
         while not self._closed.wait(0.05):
             with suppress(psycopg.OperationalError), self._connect() as connection:  # the server may be down
-                connection.execute(f"SET lock_timeout = '{self._patience_seconds:g}s'")
+                connection.execute(f"SET application_name = {self.NAME}; SET lock_timeout = '{self._patience_seconds:g}s'")
                 while not self._closed.wait(0.1):
                     try:
                         connection.execute("UPDATE items SET visits = visits + 1 WHERE id = 299")

@@ -33,6 +33,8 @@ class Result:
 
 def round_trips_to_test(image: str, kind: str, route: Route) -> range:
     """Measured in a run without a fault: all round trips for the transactional plan, and those between the outer steps for the others."""
+    if kind == "large":
+        return range(0)  # its points are positions in the file
     requests: list[Chunk] = []
     with closing(Deployment(image, PLANS[kind](), route, requests.append)) as deployment:
         assert deployment.start_undisturbed().wait() == 0, deployment.site.said()
@@ -195,7 +197,10 @@ class _Trial:
 
     def _wait_for_sessions(self) -> None:
         """Lets a request that was delivered late run to its end."""
-        busy = "SELECT FROM pg_stat_activity WHERE application_name LIKE 'syzygy%' AND state <> 'idle'"
+        busy = (
+            "SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND state <> 'idle' "
+            f"AND pid <> pg_backend_pid() AND application_name <> '{Application.NAME}'"
+        )
         with self._deployment.connect() as connection:
             wait_until("the sessions of the runs end", lambda: not connection.execute(busy).fetchall())
 
