@@ -133,9 +133,8 @@ class _Trial:
                     return bool(connection.execute(sleeping).fetchall())
                 return self._reached.is_set()
 
-            return (
-                wait_until("the applier reaches the point or ends", lambda: "reached" if reached() else not applier.running()) == "reached"
-            )
+            wait_until("the applier reaches the point or ends", lambda: not applier.running() or reached())
+            return applier.running()
 
     def _inject(self, applier: Process) -> None:
         deployment = self._deployment
@@ -233,7 +232,7 @@ class _Trial:
 
     def _has_last_step_run(self) -> bool:
         with self._deployment.connect() as connection:
-            return connection.execute(self._deployment.plan.steps[-1].effects[0]).fetchall()[0][0] > 0
+            return bool(connection.execute(self._deployment.plan.steps[-1].effects[0]).fetchall()[0][0])
 
     def _check_state(self) -> list[StepState]:
         with self._deployment.connect() as connection:
