@@ -312,12 +312,18 @@ class LockTest(ApplierTest):
         self.assertEqual(self.columns("shop.items"), ["id", "note"])
         self.assertNotIn(b"still waiting for AccessExclusiveLock", Path(self.server.log).read_bytes()[logged:])
 
-    def yield_warnings(self, port: int = 0) -> list[str]:
-        output = self.migrate("--yield-after", "200ms", url=self.url(port), m0001_slow=f"{ITEMS}SELECT pg_sleep(1);\n")
+    def yield_warnings(self) -> list[str]:
+        output = self.migrate("--yield-after", "200ms", m0001_slow=f"{ITEMS}SELECT pg_sleep(1);\n")
         return [line for line in output.splitlines() if "warning" in line and "--yield-after" in line]
 
-    def test_yield_after_warns_through_a_pooler(self) -> None:
-        self.assertEqual(len(self.yield_warnings(self.routes()["pooled"])), 1)
+    def test_yield_after_works_through_a_pooler(self) -> None:
+        self.migrate(m0001_items=f"{ITEMS}CREATE SEQUENCE attempts;")
+        slow_once = f"{ADD_NOTE}SELECT pg_sleep(CASE nextval('attempts') WHEN 1 THEN {BOUND:g} ELSE 0 END);\n"
+        run = self.start_migrate("--yield-after", "200ms", url=self.url(self.routes()["pooled"]), m0002_note=slow_once)
+        wait_until("the step holds its lock", lambda: self.column("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+        self.execute(f"SET lock_timeout = '{BOUND / 2:g}s'; SELECT FROM items")
+        self.assertEqual(run.wait(), 0, run.output())
+        self.assertEqual((self.columns(), self.column("SELECT last_value FROM attempts")), (["id", "note"], [2]))
 
     def test_yield_after_warns_without_a_second_connection(self) -> None:
         self.migrate_as_owner("CONNECTION LIMIT 1")

@@ -49,7 +49,7 @@ def main() -> int:
             parser.error("no case is selected")
         for result in batch.run(cases):
             results.append(result)
-            print(f"{result.output}\n" if arguments.replay else "", end="")
+            print(f"{result.output}\n" if arguments.replay or result.violations else "", end="")
             print(f"[{len(results)}/{len(cases)}] {describe(result)}", flush=True)
     print(f"\n{summarize(results)}\n\n{len(results)} cases in {time.monotonic() - start:.0f} s")
     return int(any(result.violations for result in results))

@@ -16,6 +16,7 @@ class Fault(enum.StrEnum):
     CUT = "cut"  # open connections are closed
     STALE = "stale"  # open connections go silent, and new ones work
     SILENCE = "silence"  # all connections go silent
+    DELAY = "delay"  # all connections go silent for longer than the lease, and then deliver what they held
     FREEZE = "freeze"  # the applier gets SIGSTOP
     CRASH = "crash"  # the server crashes and recovers
     FAILOVER = "failover"  # the server crashes, and an asynchronous standby takes its address

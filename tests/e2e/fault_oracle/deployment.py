@@ -22,6 +22,7 @@ LEASE_SECONDS = 1  # the shortest that the daemon accepts
 # Keeps the messages of one pipeline from being counted as several round trips.
 _ROUND_TRIP_SECONDS = 0.01
 _DAEMON_FLAGS = ("--kill-after", "500ms", "--lock-delay", "1s", "--decline", "500ms", "--lease-unfenced", "4s")
+_SHORT_CONNECT = "?connect_timeout=3"
 _SHORT_WAITS = ("--lease", f"{LEASE_SECONDS}s", "--timeout", "10s", "--lock-patience", "5s", "--connect-timeout", "5s")
 
 
@@ -53,14 +54,14 @@ class Deployment:
         return self.server.connect(self._database)
 
     def start_applier(self) -> Process:
-        return self._migrate("applier", self.relay.port, *_SHORT_WAITS)
+        return self._migrate("applier", self._url(self.relay.port) + _SHORT_CONNECT, *_SHORT_WAITS)
 
     def start_successor(self) -> Process:
-        return self._migrate("successor", self._port, *_SHORT_WAITS)
+        return self._migrate("successor", self._url(self._port) + _SHORT_CONNECT, *_SHORT_WAITS)
 
     def start_undisturbed(self) -> Process:
         """Has the default lease, which a loaded machine does not miss."""
-        return self._migrate("applier", self.relay.port, "--timeout", f"{BOUND:g}s")
+        return self._migrate("applier", self._url(self.relay.port), "--timeout", f"{BOUND:g}s")
 
     def resolve(self, outcome: str) -> int:
         where = ("--target", self.site.target, "--daemon", self.site.daemon.grpc, "--database", self._url(self._port))
@@ -80,9 +81,9 @@ class Deployment:
         self._stack.close()
 
     def _url(self, port: int) -> str:
-        return f"postgresql://postgres@127.0.0.1:{port}/{self._database}?connect_timeout=3"
+        return f"postgresql://postgres@127.0.0.1:{port}/{self._database}"
 
-    def _migrate(self, party: str, port: int, *flags: str) -> Process:
+    def _migrate(self, party: str, url: str, *flags: str) -> Process:
         direction = ("--revert-to", "0001") if self.plan.reverts else ()
-        where = ("--database", self._url(port), "--dir", self.site.dir)
+        where = ("--database", url, "--dir", self.site.dir)
         return self.site.start("migrate", *self.site.common(party, quorum=1), *where, *direction, *flags, name=party)

@@ -143,7 +143,7 @@ class _Trial:
                 deployment.relay.cut()
             case Fault.STALE:
                 deployment.relay.silence(new_connections=False)
-            case Fault.SILENCE:
+            case Fault.SILENCE | Fault.DELAY:
                 deployment.relay.silence()
             case Fault.FREEZE:
                 applier.popen.send_signal(signal.SIGSTOP)
@@ -157,18 +157,19 @@ class _Trial:
                 deployment.promote_standby()
 
     def _outlast_fault(self, applier: Process, application: Application) -> None:
-        """A silence lasts until the applier has ended, and a freeze until its lease is over and the successor has ended."""
-        frozen = self.result.injected and self._case.fault is Fault.FREEZE
-        runs = {} if frozen else {"applier": applier}
+        """A silence lasts until the applier has ended, and a freeze or delay until its lease is over and the successor has ended."""
+        held = self.result.injected and self._case.fault in (Fault.FREEZE, Fault.DELAY)
+        runs = {} if held else {"applier": applier}
         if self.result.injected and self._case.has_successor:
             runs["successor"] = self._deployment.start_successor()
         lease_over = time.monotonic() + PAUSE_SECONDS + 2 * LEASE_SECONDS
         self._wait_for(runs)
-        if frozen:
+        if held:
             time.sleep(max(0, lease_over - time.monotonic()))
             writes = application.writes
             wait_until("the application writes or gives up", lambda: application.writes > writes or application.was_blocked)
             applier.popen.send_signal(signal.SIGCONT)
+            self._deployment.relay.resume()
             self._wait_for({"applier": applier})
 
     def _rerun(self) -> None:
