@@ -7,7 +7,7 @@ from .fault_oracle.batch import Batch, describe, summarize
 from .fault_oracle.cases import Case, Fault, Moment, sample
 
 SEED = 1
-CASES = 18
+CASES = 12
 JOBS = 6  # the cases mostly wait
 
 

@@ -53,8 +53,8 @@ class Deployment:
         """A direct connection to the current primary."""
         return self.server.connect(self._database)
 
-    def start_applier(self) -> Process:
-        return self._migrate("applier", self._url(self.relay.port) + _SHORT_CONNECT, *_SHORT_WAITS)
+    def start_applier(self, *flags: str) -> Process:
+        return self._migrate("applier", self._url(self.relay.port) + _SHORT_CONNECT, *_SHORT_WAITS, *flags)
 
     def start_successor(self) -> Process:
         return self._migrate("successor", self._url(self._port) + _SHORT_CONNECT, *_SHORT_WAITS)

@@ -83,7 +83,9 @@ class _Trial:
             deployment.standby.catch_up()
             if case.loss is Loss.CLAIM_AND_STEPS:
                 self._stall_replication()
-        applier = deployment.start_applier()
+        # Behind a pooler the applier cannot tell a silent non-transactional statement from a slow one. Only this flag bounds that wait.
+        unobservable = case.fault is Fault.STALE and case.route is Route.POOLED and not deployment.plan.steps[1].transactional
+        applier = deployment.start_applier(*(["--apply-timeout", "10s"] if unobservable else []))
         self.result.injected = self._wait_for_point(applier)
         if self.result.injected:
             self._inject(applier)
