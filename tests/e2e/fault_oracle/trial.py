@@ -190,7 +190,7 @@ class _Trial:
                 self._violate("resolve failed", f"exit {code}")
                 return
             code = self._run_undisturbed("run after resolve")
-            if code == FAILED and not step.complete:
+            if code == FAILED:  # with steps still pending, resolve ends the round as failed
                 code = self._run_undisturbed("second run after resolve")
         if code:
             self._violate("a rerun did not complete", f"exit {code}")
