@@ -65,6 +65,8 @@ constexpr std::string_view kClientErrors[] = {
     "stopped each time for sessions that waited behind it for longer than --yield-after{*}",
     "transaction control in a step that is to run in one transaction {*}",
     "the step's statements ended the transaction that guards them",
+    "the step's statements ended the transaction that guards them, or ran CLOSE ALL",
+    "session {n} {()} is still building this index after {time} (--lock-patience)",
     "another run holds it",
 };
 

@@ -18,6 +18,9 @@ constexpr std::string_view kNotePhrases[] = {
     // Lock waits
     "a lock was not given within {n} ms",
     "a deadlock with another session was broken here",
+    "the transaction conflicted with a concurrent one",
+    "waiting for replica PostgreSQL {word} at {word}: ",
+    "it is {n} bytes behind",
     "gave way to those who waited behind it",
     "waiting for a lock",
     "waiting until {text} can be locked, and nobody waits behind this",
@@ -36,6 +39,7 @@ constexpr std::string_view kNotePhrases[] = {
     "attempt {n}",
     "giving up in {time} (--lock-patience)",
     // Lock holders
+    "session {n} {()} on replica PostgreSQL {word} at {word}",
     "session {n} {()}",
     "the old applier",
     "a break-glass run",

@@ -14,7 +14,7 @@ namespace syzygy::api {
 // its object names, and the SQLSTATE: that of a last line "SQLSTATE: 23505", or else the template's.
 std::string redact_error(std::string_view message);
 
-// A progress note. Keeps what cause.cpp reads of a lock wait, and the leading keywords and names of a statement.
+// A progress note. Keeps what lock_wait.h reads of a lock wait, and the leading keywords and names of a statement.
 std::string redact_note(std::string_view note);
 
 }  // namespace syzygy::api
