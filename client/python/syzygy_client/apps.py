@@ -11,6 +11,7 @@ from django.core.management import get_commands, load_command_class
 from . import serving
 from .errors import ConfigurationError
 from .settings import ROUNDS
+from .stages.checks import check_stages
 
 
 class SyzygyClientConfig(AppConfig):
@@ -19,6 +20,7 @@ class SyzygyClientConfig(AppConfig):
 
     def ready(self) -> None:
         checks.register(check_order)
+        checks.register(check_stages)
         checks.register(check_presence, deploy=True)
         if serving.asked(os.environ):
             serving.watch()

@@ -2,8 +2,8 @@
 
 import hashlib
 import re
-from dataclasses import dataclass, field
-from typing import Optional, Tuple
+from dataclasses import dataclass, field, replace
+from typing import Iterable, Optional, Tuple
 
 from .daemon import Message
 
@@ -64,6 +64,11 @@ class Plan:
         steps = tuple(Step.from_json(step) for step in message.get("steps", []))
         stage = {"STAGE_PRE_DEPLOY": PRE_DEPLOY, "STAGE_POST_DEPLOY": POST_DEPLOY}.get(str(message.get("stage")), ALL)
         return cls(steps, stage, message.get("opaque", False) is True, message.get("retryWhenApplierLost", False) is True)
+
+    def with_stages(self, stages: Iterable[str], unknown: str = UNKNOWN) -> "Plan":
+        """The same steps with these stages, in order. `unknown` replaces UNKNOWN, which a daemon of 0.1.0 refuses."""
+        steps = (replace(step, stage=unknown if stage == UNKNOWN else stage) for step, stage in zip(self.steps, stages))
+        return replace(self, steps=tuple(steps))
 
     def suffix_of(self, whole: "Plan") -> Optional[int]:
         """Where these steps begin in `whole`, if they are its last ones; its first step is 0."""

@@ -4,26 +4,26 @@ import os
 import shutil
 import subprocess
 import sys
-from typing import List
+from typing import Container, List, Mapping, Optional
 
 
 class Failed(Exception):
     """It could not run."""
 
 
-def run(program: str, words: List[str], directory: str) -> str:
+def run(program: str, words: List[str], directory: str, codes: Container[int] = (0, 1), env: Optional[Mapping[str, str]] = None) -> str:
     if program == "syzygy" and not shutil.which(program):  # pip puts it beside this Python, which PATH need not name
         program = shutil.which(program, path=os.path.dirname(sys.executable)) or program
     if os.path.dirname(program):  # it runs in another directory
         program = os.path.abspath(program)
     try:
-        done = subprocess.run([program, *words], cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
+        done = subprocess.run([program, *words], cwd=directory, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
     except OSError as error:
         if isinstance(error, FileNotFoundError):
             raise Failed(
                 f"the program {program} is not there; install the wheel syzygy-cli, or name the program with --syzygy or SYZYGY"
             ) from None
         raise Failed(f"the program {program} does not start: {error.strerror}") from None
-    if done.returncode not in (0, 1) or not done.stdout:
+    if done.returncode not in codes or not done.stdout:
         raise Failed(done.stderr.strip() or f"{program} ended with {done.returncode}")
     return done.stdout

@@ -11,6 +11,7 @@ from django.db import DatabaseError
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
+from ..stages.config import is_installed_package
 from .program import Failed
 from .source import Source, shown_path
 from .sql import Key
@@ -22,7 +23,9 @@ def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str
     for label in sorted(set(include or ()) - set(apps.app_configs)):
         warn(f"--include-apps {label}: no app has that label")
     wanted = (
-        _labelled(loader, labels) if labels else {key for key in nodes if include or options.get("third_party") or not _third_party(key[0])}
+        _labelled(loader, labels)
+        if labels
+        else {key for key in nodes if include or options.get("third_party") or not is_installed_package(key[0])}
     )
     names, contains = options.get("include_name"), options.get("include_name_contains") or ""
     not_names, not_contains = options.get("ignore_name") or [], options.get("ignore_name_contains")
@@ -77,14 +80,6 @@ def _of_files(loader: MigrationLoader, paths: Iterable[str], patterns: Iterable[
         if os.path.realpath(path) in wanted or any(match.match(shown_path(path)) for match in matches):
             found.add(key)
     return found
-
-
-def _third_party(label: str) -> bool:
-    try:
-        path = apps.get_app_config(label).path
-    except LookupError:
-        return True
-    return not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
 
 
 def _listed(path: str) -> List[str]:

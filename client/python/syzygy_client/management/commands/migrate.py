@@ -27,9 +27,11 @@ from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, Syzygy
 from syzygy_client.executor import WAITING, Lost, Planned, Run, plan_of, planning
 from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
-from syzygy_client.plan import POST_DEPLOY, UNKNOWN, Plan
+from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
 from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
+from syzygy_client.stages import config as stage_config
+from syzygy_client.stages.planning import PreDeployOption, pre_deploy_executor, step_stages
 
 _STAGED = apps.is_installed("syzygy")
 if _STAGED:
@@ -37,7 +39,7 @@ if _STAGED:
     from syzygy.management.commands.migrate import Command as _Base
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 else:
-    _Base = django_migrate.Command
+    _Base = type("_Base", (PreDeployOption, django_migrate.Command), {})
 
 LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options with which nothing is migrated
 VOTE_MAX = 365 * 86400.0
@@ -112,8 +114,10 @@ class _Migrate:
     def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings) -> None:
         self.command, self.options, self.rounds = command, options, rounds
         self.connection = connections[options["database"]]
-        self.pre_deploy = _STAGED and options.get("stage") is Stage.PRE_DEPLOY
-        self.executor: Type[MigrationExecutor] = PreDeployMigrationExecutor if self.pre_deploy else MigrationExecutor
+        self.pre_deploy = options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
+        self.executor: Type[MigrationExecutor] = MigrationExecutor
+        if self.pre_deploy:
+            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor()
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
@@ -138,7 +142,11 @@ class _Migrate:
             self.django(planning(self.executor), verbosity=0)
         except Planned as planned:
             self.disk = planned.disk
-            return plan_of(planned.plan, self.pre_deploy, _STAGED, bool(self.options.get("fake")), self.unknown)
+            unstaged = PRE_DEPLOY if self.pre_deploy and not _STAGED else self.unknown
+            plan = plan_of(planned.plan, self.pre_deploy, _STAGED, bool(self.options.get("fake")), unstaged)
+            if plan and not self.pre_deploy and stage_config.enabled():
+                return plan.with_stages(step_stages(self.connection, planned.plan), self.unknown)
+            return plan
         raise SyzygyError(f"Django {django.get_version()} made no plan: this version is not known to syzygy-client {__version__}")
 
     def applied(self) -> object:

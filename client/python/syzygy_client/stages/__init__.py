@@ -1,0 +1,14 @@
+"""Pre-deploy and post-deploy stages of Django migrations, for projects without django-syzygy.
+
+``planning`` is the entry point for ``migrate``. ``inference`` decides the stage of a migration from ``config``, ``operations``, ``fields``
+and ``sql``. This module does not import Django, so that ``settings.py`` can import :class:`Stage`.
+"""
+
+import enum
+
+
+class Stage(str, enum.Enum):
+    """When a migration runs. The plain strings are accepted wherever a member is."""
+
+    PRE_DEPLOY = "pre_deploy"
+    POST_DEPLOY = "post_deploy"

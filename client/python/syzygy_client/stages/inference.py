@@ -1,0 +1,82 @@
+"""The stage of each migration of a project.
+
+A verdict depends only on the migration files and the settings, never on what is pending: stages are part of the plan hash, and the
+steps that remain after a takeover must equal those that the parties agreed on.
+"""
+
+import os
+from functools import cached_property
+from typing import Any, Dict, List, Optional, Set, Tuple, Union
+
+from django.db.migrations.state import ProjectState
+
+from ..lint.program import Failed
+from .config import OVERRIDE, Config, Key, is_third_party, parse_stage
+from .operations import Judge
+from .sql import judge_sql, sql_of
+from .verdict import Kind, Verdict, ambiguous, combine, given, pre
+
+
+def remedy(key: Key) -> str:
+    """What to do about an ambiguous migration."""
+    entry = f'"{".".join(key)}": "pre_deploy" (or "post_deploy") to {OVERRIDE}'
+    if is_third_party(key[0]):
+        return f"Add {entry}."
+    return f'Split the migration so that each part has one stage, set stage = "pre_deploy" (or "post_deploy") in its class, or add {entry}.'
+
+
+class Inference:
+    """For the graph of one MigrationLoader. Raises ConfigurationError for an invalid setting or ``stage`` attribute."""
+
+    def __init__(self, loader: Any, connection: Any, program: str = "") -> None:
+        self._loader, self._connection = loader, connection
+        self._program = program or os.environ.get("SYZYGY") or "syzygy"
+        self.config = Config()
+
+    def declared(self, key: Key) -> Optional[Verdict]:
+        """The stage that the migration or the settings prescribe, if any."""
+        stage = getattr(self._loader.graph.nodes[key], "stage", None)
+        if stage is None:
+            return self.config.override(key)
+        return given(parse_stage(stage, f"the stage of {'.'.join(key)}"), "declares its stage")
+
+    def verdict(self, key: Key) -> Verdict:
+        declared = self.declared(key)
+        if declared:
+            return declared
+        if self.lacks_program(key):  # no fallback: the stage must not differ between machines with and without the program
+            return ambiguous(f"runs SQL, and the syzygy program is needed to analyse it ({self._of_sql})")
+        inferred = self._of_operations[key]
+        if sql_of(self._loader.graph.nodes[key]) and isinstance(self._of_sql, dict):
+            inferred = combine([inferred, self._of_sql[key]])
+            if inferred.kind is Kind.EITHER:  # new code may need it all the same, as with a view that gains a column
+                inferred = pre("runs SQL that is compatible with old code")
+        return (self.config.fallback(key) if inferred.kind is Kind.AMBIGUOUS else None) or inferred
+
+    def lacks_program(self, key: Key) -> bool:
+        return not self.declared(key) and bool(sql_of(self._loader.graph.nodes[key])) and isinstance(self._of_sql, Failed)
+
+    @cached_property
+    def _ordered(self) -> List[Any]:
+        graph = self._loader.graph
+        keys = dict.fromkeys(key for leaf in graph.leaf_nodes() for key in graph.forwards_plan(leaf))
+        return [graph.nodes[key] for key in keys]
+
+    @cached_property
+    def _of_sql(self) -> Union[Dict[Key, Verdict], Failed]:
+        try:
+            return judge_sql(self._ordered, self._connection.vendor, self._program)
+        except Failed as error:
+            return error
+
+    @cached_property
+    def _of_operations(self) -> Dict[Key, Verdict]:
+        state = ProjectState(real_apps=self._loader.unmigrated_apps)
+        verdicts: Dict[Key, Verdict] = {}
+        initial_models: Dict[str, Set[Tuple[str, str]]] = {}  # an app with circular dependencies has several initial migrations
+        for migration in self._ordered:
+            app = migration.app_label
+            judge = Judge(state, self._connection, initial_models.pop(app, ()) if migration.initial else ())
+            verdicts[app, migration.name] = combine([judge.apply(app, operation) for operation in migration.operations])
+            initial_models[app] = judge.new_models if migration.initial else set()
+        return verdicts

@@ -1,0 +1,154 @@
+"""The stage of each operation, from the operation and the migration state before it. No model is rendered and no query is run.
+
+The rules are those of SQL migrations (docs/stages.md): old code must survive pre-deploy changes, and new code must work both before and
+after post-deploy changes. RunSQL is judged in :mod:`.sql`.
+"""
+
+from typing import Any, Iterable, Optional, Set, Tuple
+
+from django.db import migrations
+from django.db.migrations.state import ProjectState
+from django.db.models import NOT_PROVIDED
+
+from .config import parse_stage
+from .fields import column, db_default, judge_addition, judge_alteration
+from .verdict import EITHER, Verdict, ambiguous, combine, given, post, pre
+
+# By class name: some exist only in newer versions of Django, and importing those of django.contrib.postgres needs a driver.
+NO_EFFECT = {"AlterConstraint", "AlterModelManagers", "AlterModelOptions", "AlterModelTableComment", "IgnoreMigration", "RenameIndex"}
+NAMED_OBJECTS = {
+    "CreateCollation": (pre, "creates collation"),
+    "CreateExtension": (pre, "creates extension"),
+    "RemoveCollation": (post, "removes collation"),
+    "ValidateConstraint": (post, "validates constraint"),
+}
+
+
+def model_of(operation: Any) -> Optional[str]:
+    """The lower-case name of the model that the operation changes, if it changes exactly one."""
+    if isinstance(operation, migrations.RenameModel):
+        return str(operation.old_name_lower)
+    name = operation.name if isinstance(operation, migrations.operations.models.ModelOperation) else getattr(operation, "model_name", None)
+    return name.lower() if isinstance(name, str) else None
+
+
+class Judge:
+    """Judges, in order, operations that are released together, and applies each to `state`."""
+
+    def __init__(self, state: ProjectState, connection: Any, new_models: Iterable[Tuple[str, str]] = ()) -> None:
+        self.state, self._connection = state, connection
+        self.new_models = set(new_models)  # unknown to old code
+        self._null_fields: Set[Tuple[str, str, str]] = set()  # new, and NULL in every row that old code writes
+        self._removed_indexes: Set[str] = set()
+
+    def apply(self, app: str, operation: Any) -> Verdict:
+        verdict = self._judge(app, operation, self.state)
+        operation.state_forwards(app, self.state)
+        self.state.__dict__.pop("apps", None)  # if a custom operation rendered the models, every later one would render them again
+        return verdict
+
+    def _judge(self, app: str, operation: Any, state: ProjectState) -> Verdict:
+        if getattr(operation, "stage", None) is not None:
+            name = type(operation).__name__
+            return given(parse_stage(operation.stage, f"the stage of {name}"), f"contains {name}, which declares its stage")
+        if isinstance(operation, migrations.SeparateDatabaseAndState):
+            return self._judge_separate(app, operation, state)
+        if isinstance(operation, migrations.RunPython):
+            return EITHER if operation.code is migrations.RunPython.noop else ambiguous("runs Python code, whose effect cannot be inferred")
+        classes = {base.__name__ for base in type(operation).__mro__}
+        if isinstance(operation, migrations.RunSQL) or classes & NO_EFFECT:
+            return EITHER
+        for name in classes.intersection(NAMED_OBJECTS):
+            stage, action = NAMED_OBJECTS[name]
+            return stage(f"{action} {operation.name}")
+        model = model_of(operation) or ""
+        if isinstance(operation, migrations.CreateModel):
+            self.new_models.add((app, model))
+            return pre(f"creates model {model}") if _has_table(operation.options) else EITHER
+        if (app, model) in self.new_models:
+            if isinstance(operation, migrations.RenameModel):
+                self.new_models.add((app, operation.new_name_lower))
+            return pre(f"changes the new model {model}")
+        verdict = None
+        if (app, model) in state.models:
+            verdict = self._judge_change(app, model, operation, state) if _has_table(state.models[app, model].options) else EITHER
+        return verdict or ambiguous(f"contains {type(operation).__name__}, whose effect cannot be inferred")
+
+    def _judge_separate(self, app: str, operation: Any, state: ProjectState) -> Verdict:
+        verdicts = []
+        state = state.clone() if operation.database_operations else state
+        for inner in operation.database_operations:
+            verdicts.append(self._judge(app, inner, state))
+            inner.state_forwards(app, state)
+        return combine(verdicts)
+
+    def _judge_change(self, app: str, model: str, operation: Any, state: ProjectState) -> Optional[Verdict]:
+        """For an operation on a table that old code uses. None if the operation is not known."""
+        options = state.models[app, model].options
+        if isinstance(operation, migrations.operations.fields.FieldOperation):
+            return self._judge_field(app, model, operation, state.models[app, model].fields.get(operation.name))
+        if isinstance(operation, migrations.DeleteModel):
+            return post(f"deletes model {model}")
+        if isinstance(operation, migrations.RenameModel):
+            keeps_names = options.get("db_table") and not _in_many_to_many(app, model, state)
+            return EITHER if keeps_names else _renames(f"model {model}")
+        if isinstance(operation, migrations.AlterModelTable):
+            default = f"{app}_{model}"
+            return EITHER if (operation.table or default) == (options.get("db_table") or default) else _renames(f"the table of {model}")
+        if isinstance(operation, migrations.AddIndex):
+            name = operation.index.name
+            return post(f"replaces index {name}") if name in self._removed_indexes else pre(f"adds index {name}")
+        if isinstance(operation, migrations.RemoveIndex):
+            self._removed_indexes.add(operation.name)
+            return post(f"removes index {operation.name}")
+        if isinstance(operation, migrations.AddConstraint):
+            constraint = operation.constraint
+            on_null = any((app, model, name) in self._null_fields for name in getattr(constraint, "fields", ()))
+            satisfied = on_null and getattr(constraint, "nulls_distinct", None) is not False
+            return (pre if satisfied else post)(f"adds constraint {constraint.name}")
+        if isinstance(operation, migrations.RemoveConstraint):
+            return post(f"removes constraint {operation.name}")
+        if isinstance(operation, (migrations.AlterUniqueTogether, migrations.AlterIndexTogether)):
+            old, new = set(options.get(operation.option_name) or ()), set(operation.option_value or ())
+            only_indexes = old < new and isinstance(operation, migrations.AlterIndexTogether)
+            return EITHER if old == new else (pre if only_indexes else post)(f"changes {operation.option_name} of {model}")
+        if isinstance(operation, migrations.AlterOrderWithRespectTo):
+            if bool(operation.order_with_respect_to) == bool(options.get("order_with_respect_to")):
+                return EITHER
+            return ambiguous(f"{'adds' if operation.order_with_respect_to else 'removes'} the NOT NULL column _order of {model}")
+        return None
+
+    def _judge_field(self, app: str, model: str, operation: Any, old: Any) -> Optional[Verdict]:
+        label = f"{model}.{operation.name}"
+        if isinstance(operation, migrations.AddField):
+            field = operation.field
+            if field.null and not field.has_default() and db_default(field) is NOT_PROVIDED:
+                self._null_fields.add((app, model, operation.name))
+            return judge_addition(field, label)
+        if isinstance(operation, migrations.RemoveField):
+            return post(f"removes field {label}")
+        if isinstance(operation, migrations.AlterField) and old is not None:
+            return judge_alteration(old, operation.field, operation.name, label, self._connection)
+        if isinstance(operation, migrations.RenameField) and old is not None:
+            moves_table = old.many_to_many and not (old.db_table or old.remote_field.through)
+            keeps_names = column(old, operation.old_name) == column(old, operation.new_name) and not moves_table
+            return EITHER if keeps_names else _renames(f"field {label}")
+        return None
+
+
+def _renames(what: str) -> Verdict:
+    return ambiguous(f"renames {what}, and old and new code need different names")
+
+
+def _has_table(options: Any) -> bool:
+    return bool(options.get("managed", True) and not options.get("proxy"))
+
+
+def _in_many_to_many(app: str, model: str, state: ProjectState) -> bool:
+    """The columns of an automatic through table are named after the models at both ends."""
+    return any(
+        key == (app, model) or str(field.remote_field.model).lower() in (model, f"{app}.{model}")
+        for key, other in state.models.items()
+        for field in other.fields.values()
+        if field.many_to_many and not field.remote_field.through
+    )

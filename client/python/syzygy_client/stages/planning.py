@@ -1,0 +1,165 @@
+"""Stages for ``manage.py migrate``.
+
+- :func:`step_stages` gives the stage of each step of a Django plan, for the release gate and the plan hash.
+- :func:`pre_deploy_executor` derives an executor whose plan is the pre-deploy part.
+- :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
+"""
+
+from typing import Any, Dict, List, Optional, Set, Tuple, Type
+
+from django.apps import apps
+from django.core.management.base import BaseCommand, CommandParser
+from django.core.management.commands import migrate as django_migrate
+from django.db.migrations import RunSQL, SeparateDatabaseAndState
+from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.loader import MigrationLoader
+
+from ..errors import SyzygyError
+from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
+from .config import OVERRIDE, Key, uses_django_syzygy
+from .inference import Inference, remedy
+from .sql import EXIT_NO_PLAN
+from .verdict import Kind, Verdict, pre
+
+DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is reverted
+
+STEP_STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.EITHER: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.AMBIGUOUS: UNKNOWN}
+
+
+class AmbiguousPlan(SyzygyError):
+    """The pending migrations cannot be divided into a pre-deploy and a post-deploy part."""
+
+    code = EXIT_NO_PLAN
+
+
+def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
+    """PRE_DEPLOY, POST_DEPLOY or UNKNOWN (of :mod:`syzygy_client.plan`) for each step of a plan that was made without ``--pre-deploy``.
+
+    Reverting inverts the stage. django-syzygy decides if it is installed; otherwise stages are inferred, whether or not SYZYGY_STAGES is
+    set. The steps of a ``--pre-deploy`` plan are all PRE_DEPLOY, and need no call.
+    """
+    if uses_django_syzygy():
+        return [_stage_in_django_syzygy(migration, backward) for migration, backward in plan]
+    if not plan:
+        return []
+    loader = MigrationLoader(connection)
+    if any(_key(migration) not in loader.graph.nodes for migration, _ in plan):  # the target is inside a squashed migration
+        loader = MigrationLoader(connection, replace_migrations=False)
+    inference = Inference(loader, connection)
+    return [
+        STEP_STAGES[_directed(inference, migration, backward).kind] if _key(migration) in loader.graph.nodes else UNKNOWN
+        for migration, backward in plan
+    ]
+
+
+def pre_deploy_executor(base: Type[MigrationExecutor] = MigrationExecutor) -> Type[MigrationExecutor]:
+    """An executor that plans only the pre-deploy steps, or raises :class:`AmbiguousPlan`.
+
+    Use one class for a whole command. It remembers which apps were new when it first planned, so that a party that takes over in the
+    middle of a first deployment plans the same remaining steps.
+    """
+
+    class PreDeployExecutor(base):
+        new_apps: Optional[Dict[str, bool]] = None
+
+        def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
+            plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
+            if clean_start or not plan:
+                return plan
+            if PreDeployExecutor.new_apps is None:
+                PreDeployExecutor.new_apps = _new_apps(self.loader, self.connection)
+            new_apps = PreDeployExecutor.new_apps
+            if all(new_apps.values()):  # the first deployment: no old code runs
+                return plan
+            inference = Inference(self.loader, self.connection)
+            harmless = {app for app, new in new_apps.items() if new and _only_changes_own_tables(self.loader, app)}
+            verdicts = [
+                pre("belongs to a new app")
+                if migration.app_label in harmless and not inference.declared(_key(migration))
+                else _directed(inference, migration, backward)
+                for migration, backward in plan
+            ]
+            return _pre_deploy_part(self.loader.graph, plan, verdicts)
+
+    return PreDeployExecutor
+
+
+class PreDeployOption(BaseCommand):
+    """A mixin, to be listed before a command that derives from Django's ``migrate``. The option's name is ``pre_deploy``."""
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        super().add_arguments(parser)
+        parser.add_argument("--pre-deploy", action="store_true", help="Apply only the migrations that are compatible with the old code.")
+
+    def handle(self, *args: Any, **options: Any) -> Any:
+        original = django_migrate.MigrationExecutor  # Django's command has no other hook for its executor
+        if options.get("pre_deploy"):
+            django_migrate.MigrationExecutor = pre_deploy_executor(original)
+        try:
+            return super().handle(*args, **options)
+        finally:
+            django_migrate.MigrationExecutor = original
+
+
+def _key(migration: Any) -> Key:
+    return migration.app_label, migration.name
+
+
+def _directed(inference: Inference, migration: Any, backward: bool) -> Verdict:
+    verdict = inference.verdict(_key(migration))
+    return verdict.reverted() if backward else verdict
+
+
+def _stage_in_django_syzygy(migration: Any, backward: bool) -> str:
+    from syzygy.exceptions import AmbiguousStage
+    from syzygy.plan import must_post_deploy_migration
+
+    try:
+        return POST_DEPLOY if must_post_deploy_migration(migration, backward) else PRE_DEPLOY
+    except AmbiguousStage:
+        return UNKNOWN
+
+
+def _new_apps(loader: Any, connection: Any) -> Dict[str, bool]:
+    """For each app that has migrations, whether the database has neither a record of them nor a table of its models."""
+    tables = set(connection.introspection.table_names())
+    in_use: Set[str] = {app for app, _ in loader.applied_migrations}
+    in_use.update(model._meta.app_label for model in apps.get_models() if model._meta.managed and model._meta.db_table in tables)
+    return {app: app not in in_use for app in {*loader.migrated_apps, *in_use}}
+
+
+def _only_changes_own_tables(loader: Any, app: str) -> bool:
+    """False if the app may have taken over the tables of another."""
+    operations = (one for key, migration in loader.graph.nodes.items() if key[0] == app for one in migration.operations)
+    return not any(isinstance(one, (RunSQL, SeparateDatabaseAndState)) for one in operations)
+
+
+def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> DjangoPlan:
+    steps: DjangoPlan = []
+    problems: List[str] = []
+    held_by: Dict[Key, Tuple[Any, Verdict]] = {}  # for each skipped migration, the post-deploy one that it waits for
+    for (migration, backward), verdict in zip(plan, verdicts):
+        key = _key(migration)
+        node = graph.node_map[key]
+        blocker = next((held_by[one.key] for one in sorted(node.children if backward else node.parents) if one.key in held_by), None)
+        if verdict.kind is Kind.AMBIGUOUS:
+            problems.append(f"detail: the stage of {migration} is ambiguous: it {verdict.why}.\nhint: {remedy(key)}")
+        elif verdict.kind is Kind.POST_DEPLOY:
+            held_by[key] = (migration, verdict)
+        elif blocker is None:
+            steps.append((migration, backward))
+        elif verdict.kind is Kind.EITHER:
+            held_by[key] = blocker
+        else:
+            problems.append(_wrong_order(migration, verdict, *blocker))
+    if problems:
+        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *problems]))
+    return steps
+
+
+def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict) -> str:
+    return (
+        f"detail: {migration} is pre-deploy (it {verdict.why}), but must run after {blocker}, which is post-deploy (it {its_verdict.why}).\n"
+        f"hint: Ship {blocker} in an earlier release, reorder the two migrations, or give both the same stage with the stage attribute "
+        f"or {OVERRIDE}. If no old code is running, run migrate without --pre-deploy."
+    )
