@@ -9,6 +9,8 @@ import textwrap
 from contextlib import suppress
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
 
+from .statements import statements
+
 
 class Finding(NamedTuple):
     """``line`` is that of ``file``, in which the function stands; 0 if it is not known."""
@@ -29,7 +31,9 @@ def look_at(operation: Any) -> List[Finding]:
         )
     for function in (operation.code, operation.reverse_code):
         if function is not None:
-            found.extend(one for one in _look_at_function(function, True, set()) if one not in found)
+            backward = function is not operation.code  # the SQL of a revert is not linted in RunSQL either
+            findings = _look_at_function(function, True, set())
+            found.extend(one for one in findings if one not in found and not (backward and one.rule == "sql-in-python"))
     return found
 
 
@@ -79,10 +83,27 @@ def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[s
                 yield Finding(
                     "model-variable", "note", f"{name}() calls the model {model} {node.targets[0].id}", first + node.lineno - 1, file
                 )
+        if isinstance(node, ast.Call) and (sql := _executed_sql(node, function)):
+            yield Finding("sql-in-python", "warning", f"{name}() executes SQL that is not checked: {sql}", first + node.lineno - 1, file)
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):  # what it calls in the same file
             called = getattr(function, "__globals__", {}).get(node.func.id)
             if inspect.isfunction(called) and called.__module__ == function.__module__ and called.__name__ not in seen:
                 yield from _look_at_function(called, False, seen)
+
+
+def _executed_sql(call: ast.Call, function: Any) -> str:
+    """How the statement of an execute() call begins. Empty for other calls, and for SQL that is known to be only queries."""
+    given = [*call.args[:1], *(keyword.value for keyword in call.keywords if keyword.arg == "sql")]
+    if not isinstance(call.func, ast.Attribute) or call.func.attr not in ("execute", "executemany", "executescript") or not given:
+        return ""
+    argument = given[0]
+    text = _around(function).get(argument.id) if isinstance(argument, ast.Name) else getattr(argument, "value", None)
+    if isinstance(argument, ast.JoinedStr):
+        text = "".join(str(part.value) if isinstance(part, ast.Constant) else "…" for part in argument.values)
+    if not isinstance(text, str):
+        return "a statement that is built at run time"
+    changing = [one for one in statements(text) if one.split()[0].upper() not in ("SELECT", "SHOW", "SET")]
+    return textwrap.shorten(changing[0], 80, placeholder=" …") if changing else ""
 
 
 def _imported(function: str, model: str, line: int, file: str = "") -> Finding:

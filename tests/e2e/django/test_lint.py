@@ -275,6 +275,86 @@ class LintTest(unittest.TestCase):
         done = self.lint(project, "--baseline", "base.txt", "--warnings-as-errors")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def test_baselines_of_earlier_versions_apply(self) -> None:
+        """The lines are as versions 0.1.0 and 98a4f1a wrote them for this project."""
+        index = 'AddIndex("Order", models.Index(fields=["number"], name="by_number"))'
+        project = self.project(m0002_index=index, m0003_level='AddField("Order", "level", models.IntegerField(default=3))')
+        first = (
+            "c0a17755c3b63c53 create-index ./00016_shop_0002_index.sql:7:1\n"
+            "cc63fa34489f7433 default-dropped-at-once ./00017_shop_0003_level.sql:8:26\n"
+        )
+        second = (
+            "7005ad2469faed26 create-index shop/migrations/0002_index.py:5:19\n"
+            "3f5d0ae7e5307e83 default-dropped-at-once shop/migrations/0003_level.py:5:19\n"
+        )
+        for lines in (second, first):
+            self.write(project, "base.txt", lines)
+            self.assertEqual(self.rules(self.lint(project, "--flag=--baseline=base.txt", "--output", "json")), [])
+        with open(os.path.join(project, "shop/migrations/0002_index.py")) as file:
+            self.write(project, file.name, file.read().replace("))]", f")),\n migrations.{index.replace('by_number', 'again')}]"))
+        self.assertEqual(self.rules(self.lint(project, "--baseline", "base.txt", "--output", "json")), ["shop.0002_index create-index"])
+
+    def test_a_not_null_field_that_is_removed_only_from_the_state(self) -> None:
+        fields = ", ".join(f'("{name}", models.IntegerField())' for name in "abcdef")
+        remove = 'migrations.RemoveField("Order", "{}")'.format
+        again = 'migrations.AddField("Order", "other", models.IntegerField(db_column="d"))'
+        project = self.project(
+            m0001_initial=INITIAL.replace("[", f"[{fields}, "),
+            m0002_required=f"SeparateDatabaseAndState([], [{remove('number')}])",
+            m0003_nullable=f"SeparateDatabaseAndState([], [{remove('note')}])",
+            m0004_prepare='RunSQL("ALTER TABLE shop_order ALTER a DROP NOT NULL, ALTER b SET DEFAULT 1, ALTER b DROP DEFAULT", "")',
+            m0005_prepared=f"SeparateDatabaseAndState([], [{remove('a')}])",
+            m0006_not_prepared=f'RunSQL("", "", [{remove("b")}])',
+            m0007_dropped=f'RunSQL("ALTER TABLE shop_order DROP COLUMN c", "", [{remove("c")}])',
+            m0008_mapped_again=f"SeparateDatabaseAndState([], [{remove('d')}, {again}])",
+            m0009_both=f"SeparateDatabaseAndState([{remove('e')}], [{remove('e')}])",
+            m0010_moved=f'SeparateDatabaseAndState([], [{remove("f")}, migrations.DeleteModel("Order")])',
+        )
+        told = [one for one in self.findings(self.lint(project, "--output", "json")) if one["rule"] == "state-only-removal"]
+        self.assertEqual([one["migration"] for one in told], ["shop.0002_required", "shop.0006_not_prepared"])
+        self.assertEqual(told[0]["severity"], "error")
+        self.assertIn("column number of table shop_order", told[0]["message"])
+
+    def test_sql_in_python(self) -> None:
+        code = "DROP = 'DROP TABLE t'\ndef fill(apps, schema_editor):\n    {}\n#\nRunPython({})".format
+        project = self.project(
+            m0002_literal=code('schema_editor.execute("alter table shop_order drop column note")', "fill, print"),
+            m0003_constant=code("schema_editor.connection.cursor().execute(DROP)", "fill, fill"),
+            m0004_built=code("schema_editor.execute(DROP.lower())", "fill, print"),
+            m0005_query=code('schema_editor.execute(f"SELECT 1 FROM {apps}")', "fill, print"),
+            m0006_backward=code("schema_editor.execute(DROP)", "print, fill"),
+        )
+        told = self.findings(self.lint(project, "--output", "json"))
+        self.assertEqual(
+            [(one["rule"], one["line"], one["message"].partition(": ")[2]) for one in told],
+            [
+                ("sql-in-python", 4, "alter table shop_order drop column note"),
+                ("sql-in-python", 4, "DROP TABLE t"),
+                ("sql-in-python", 4, "a statement that is built at run time"),
+            ],
+        )
+
+    def test_built_in_stages(self) -> None:
+        project = self.project(m0002_less='RemoveField("Order", "note")', m0003_fill="RunPython(print, print)")
+        self.write(project, "settings.py", 'INSTALLED_APPS.remove("syzygy")\nSYZYGY_STAGES = True\n', "a")
+        self.assertEqual(
+            self.rules(self.lint(project, "--output", "json")), ["shop.0002_less dropped-data", "shop.0003_fill stage-ambiguous"]
+        )
+        self.write(project, "settings.py", 'MIGRATION_STAGES_OVERRIDE = {"shop": "soon"}\n', "a")
+        self.assertEqual(self.lint(project).returncode, 2)
+
+    def test_lintmigrations_is_an_alias_unless_the_other_linter_is_installed(self) -> None:
+        project = self.project(m0002_index='AddIndex("Order", models.Index(fields=["number"], name="by_number"))')
+        command, env = [sys.executable, "-B", "manage.py", "lintmigrations", "--no-cache"], {**os.environ, "PYTHONPATH": CLIENT}
+        done = subprocess.run(command, cwd=project, env=env, capture_output=True, text=True)
+        self.assertEqual((done.returncode, done.stdout), (1, self.lint(project).stdout), done.stderr)
+        commands = os.path.join(project, "django_migration_linter", "management", "commands")
+        os.makedirs(commands)
+        other = "from django.core.management import BaseCommand\nclass Command(BaseCommand):\n    handle = lambda *_, **__: 'the other'\n"
+        self.write(commands, "lintmigrations.py", other)
+        self.write(project, "settings.py", 'INSTALLED_APPS.append("django_migration_linter")\n', "a")
+        self.assertEqual(subprocess.check_output(command[:-1], cwd=project, env=env, text=True), "the other\n")
+
     def test_the_cache_knows_of_sql_in_other_files_and_of_routers(self) -> None:
         project = self.project(m0002_sql='RunSQL(open("step.sql").read(), "")')
         self.write(project, "step.sql", "CREATE TABLE log (id bigint PRIMARY KEY)")

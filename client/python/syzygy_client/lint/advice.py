@@ -17,7 +17,7 @@ _FOREIGN_KEY = (
     "Add the field with db_constraint=False. Where the database is to check it: RunSQL with ADD CONSTRAINT … FOREIGN KEY … NOT VALID, and VALIDATE "
     "CONSTRAINT in a migration of its own."
 )
-_AFTER = "Let it run after the deployment, in a release whose code does not use it any more: with django-syzygy in a migration with stage = Stage.POST_DEPLOY."
+_AFTER = "Let it run after the deployment, in a release whose code does not use it any more: in a migration with stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field beside it, let the code write both, fill the old rows in batches (RunPython, atomic = False), read the new one, then remove the old one."
 
 INSTEAD: Dict[str, str] = {
@@ -73,10 +73,20 @@ OWN: Dict[str, Rule] = {
         "The lock is held until the transaction ends: not even a SELECT of that table gets through while the Python code runs.",
         "A migration of its own for the RunPython.",
     ),
+    "state-only-removal": Rule(
+        "breaks new code", "error",
+        "New code omits the column, so every INSERT fails until the column is dropped.",
+        "First AlterField to null=True, or give the field a db_default=…, before the deployment.",
+    ),
+    "sql-in-python": Rule(
+        "cannot work", "warning",
+        "SQL that a RunPython executes is not checked. It may break running code, block queries or lose data.",
+        "Move the statement to a RunSQL operation.",
+    ),
     "model-variable": Rule("quality", "note", "Who reads it looks for the model's name.", "Call it as the model is called."),
     "python-arguments": Rule("quality", "note", "Django gives them by place, and readers know them by name.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, says that nothing has to be done."),
-    "stage": Rule("breaks old code", "warning", "django-syzygy goes by the operation, and this by its SQL.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
+    "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
     "sql-unknown": Rule("cannot work", "note", "Nothing can be said of what the operation does to the database.", "Look at it yourself."),
     "bad-ignore": Rule("cannot work", "error", "It ignores nothing, and hides that. The reason is for who reads the file next year.", "# syzygy:ignore RULE because …"),
     "unused-ignore": Rule("cannot work", "note", "It would hide the next finding at this place, which nobody has looked at.", "Remove the comment, or move it to the operation it is for."),

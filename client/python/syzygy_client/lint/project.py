@@ -12,12 +12,16 @@ from django.db.migrations import RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..run_python import look_at
+from ..stages.config import enabled
+from ..stages.inference import Inference
+from ..stages.verdict import Kind
 from .advice import INSTEAD, OWN, Rule, rules_of
 from .locks import locked_by
 from .program import Failed, run
 from .report import Finding, Report
 from .source import Ignore, Source, shown_path
 from .sql import BEFORE, Key, Part, Writer, Written, flat, load, order, parents
+from .state_only import abandoned_columns
 
 DIALECTS = ("postgresql", "sqlite")
 NOT_OF_DJANGO = ("drop-cascade=off", "no-way-back=off")  # it writes CASCADE by itself; the way back is looked for in the operations
@@ -48,7 +52,8 @@ class Project:
             self.loader = load(self.connection)
         except NodeNotFoundError as error:
             raise Failed(str(error)) from None
-        self.staged = apps.is_installed("syzygy")
+        self.inference = Inference(self.loader, self.connection, self.program) if enabled() else None
+        self.staged = apps.is_installed("syzygy") or self.inference is not None
         self.levels: Dict[str, str] = {}
         self._sources: Dict[Key, Source] = {}
         for name in options.get("exclude_migration_tests") or []:
@@ -135,7 +140,12 @@ class Project:
         return files
 
     def _stage(self, key: Key) -> Tuple[str, str]:
-        """As django-syzygy has it, or why it has none."""
+        """The stage in which migrate runs it, or why it has none."""
+        if self.inference:
+            kind, why = self.inference.verdict(key)
+            if kind is Kind.AMBIGUOUS:
+                return "", f"the stage is ambiguous: the migration {why}"
+            return ("" if kind is Kind.EITHER else kind.name.lower()), ""
         if not self.staged:
             return "", ""
         from syzygy.exceptions import AmbiguousStage
@@ -149,6 +159,8 @@ class Project:
 
     def _decided(self, key: Key) -> bool:
         """The team said which stage it is."""
+        if self.inference:
+            return self.inference.declared(key) is not None
         from syzygy import conf
 
         override = getattr(conf, "MIGRATION_STAGES_OVERRIDE", {})
@@ -256,6 +268,9 @@ class Project:
                     )
             elif isinstance(operation, RunSQL) and not operation.reversible:
                 self._add(report, key, "no-way-back", "RunSQL has no reverse_sql, and so the migration cannot be reverted", number)
+        for number, table, column in abandoned_columns(self.loader, key):
+            message = f"removes a field only from Django's state, while column {column} of table {table} stays NOT NULL without a default"
+            self._add(report, key, "state-only-removal", message, number)
         if not self.options.get("ignore_sqlmigrate_errors"):
             for number, why in written.untold.items():
                 self._add(report, key, "sql-unknown", f"its SQL cannot be told: {why}", number)
@@ -311,7 +326,8 @@ class Project:
             inferred = key in wanted and step["source"] == "inferred" and not self._decided(key)
             if inferred and stages[key] and step["stage"] != stages[key] and "nothing in it" not in step["why"]:
                 why = re.sub(r"^inferred: | \([^()]*\)$", "", step["why"])
-                self._add(report, key, "stage", f"django-syzygy runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}")
+                runner = "migrate" if self.inference else "django-syzygy"
+                self._add(report, key, "stage", f"{runner} runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}")
 
 
 def _disarmed(part: Part, operation: Any) -> str:

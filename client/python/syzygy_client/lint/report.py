@@ -3,6 +3,7 @@
 import hashlib
 import json
 import re
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 from urllib.parse import quote
@@ -14,6 +15,7 @@ OUTPUTS = ("text", "json", "sarif", "github", "gitlab", "junit")
 SEVERITIES = ("note", "warning", "error")
 # What differs from run to run: the value of a default such as timezone.now or uuid4, lines, and where a package is installed.
 _PASSING = re.compile(r"(?:(?<=DEFAULT )|(?<== )) *E?(?:'(?:[^']|'')*'|-?[\d.]+)|\bline \d+| \(\S+\.py:\d+\)$")
+_FIRST_BASELINE = re.compile(r"\w+ (\S+) (?:\./)?\d{5}_(\S+)\.sql(?::\d+)*")  # 0.1.0 named the generated SQL file
 
 
 @dataclass
@@ -70,14 +72,27 @@ class Report:
             seen[text] = seen.get(text, 0) + 1
             one.fingerprint = hashlib.sha256(f"{text}\n{seen[text]}".encode()).hexdigest()[:16]
 
-    def leave_out(self, known: Set[str]) -> None:
-        rest = [one for one in self.findings if one.fingerprint not in known or one.ignored is not None]
+    def leave_out(self, known: List[str]) -> None:
+        """`known`: the entries of read_baseline(), each of which covers one finding."""
+        unused = Counter(known)
+        rest: List[Finding] = []
+        for one in self.findings:
+            entry = next((name for name in (one.fingerprint, f"{one.rule} {one.migration.replace('.', '_', 1)}") if unused[name]), None)
+            if entry is None or one.ignored is not None:
+                rest.append(one)
+            else:
+                unused[entry] -= 1
         self.in_baseline, self.findings = len(self.findings) - len(rest), rest
 
 
-def read_baseline(path: str) -> Set[str]:
+def read_baseline(path: str) -> List[str]:
+    """The fingerprint of each line, or "RULE APP_MIGRATION" for a line that version 0.1.0 wrote.
+
+    That version's fingerprints cover the position of the migration among all others, so they cannot be reproduced.
+    """
     with open(path, encoding="utf-8") as file:
-        return {line.split()[0] for line in file if line.strip() and not line.startswith("#")}
+        lines = [line.strip() for line in file if line.strip() and not line.startswith("#")]
+    return [" ".join(old.groups()) if (old := _FIRST_BASELINE.fullmatch(line)) else line.split()[0] for line in lines]
 
 
 def write_baseline(path: str, report: Report) -> int:
