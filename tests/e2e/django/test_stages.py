@@ -79,6 +79,13 @@ class StagesTest(unittest.TestCase):
         self.assertEqual([process.wait() for process in clusters.values()], [0, 0], shop.said())
         self.assertEqual(self.numbers(shop), [1, 2, 3, 4, 5])
 
+    def test_a_database_with_tables_but_no_history_is_not_a_first_deployment(self) -> None:
+        shop = self.shop({"0002_drop": 'migrations.RunSQL("DROP TABLE legacy")'}, deployed=False)
+        with self.postgres.connect(shop.database) as connection:
+            connection.execute("CREATE TABLE legacy (id int)")
+        self.manage(shop, "migrate", "--pre-deploy")
+        self.assertEqual(self.numbers(shop), [1])
+
     def test_a_new_app_is_applied_completely(self) -> None:
         shop = self.shop({"0002_remove": REMOVE})
         shop.apps += " django.contrib.contenttypes"

@@ -25,6 +25,8 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
         loader = MigrationLoader(None, ignore_no_migrations=True)
     except (BadMigrationError, CircularDependencyError, NodeNotFoundError):
         return  # migrate and makemigrations report a broken graph, and other commands work without one
+    if loader.detect_conflicts():
+        return  # makemigrations --merge must be able to run
     inference = Inference(loader, connections[DEFAULT_DB_ALIAS])
     labels = None if app_configs is None else {config.label for config in app_configs}
     for key in sorted(key for key in loader.graph.nodes if labels is None or key[0] in labels):

@@ -5,7 +5,7 @@
 - :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
 """
 
-from typing import Any, Dict, List, Optional, Set, Tuple, Type
+from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Type
 
 from django.apps import apps
 from django.core.management.base import BaseCommand, CommandParser
@@ -30,6 +30,13 @@ class AmbiguousPlan(SyzygyError):
     """The pending migrations cannot be divided into a pre-deploy and a post-deploy part."""
 
     code = EXIT_NO_PLAN
+
+
+class _Unused(NamedTuple):
+    """What no old code can be using."""
+
+    database: bool  # it is empty, so this is the first deployment
+    apps: Set[str]  # they have no applied migration and no table
 
 
 def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
@@ -60,22 +67,19 @@ def pre_deploy_executor(base: Type[MigrationExecutor] = MigrationExecutor) -> Ty
     """
 
     class PreDeployExecutor(base):
-        new_apps: Optional[Dict[str, bool]] = None
+        unused: Optional[_Unused] = None
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
             if clean_start or not plan:
                 return plan
-            if PreDeployExecutor.new_apps is None:
-                PreDeployExecutor.new_apps = _new_apps(self.loader, self.connection)
-            new_apps = PreDeployExecutor.new_apps
-            if all(new_apps.values()):  # the first deployment: no old code runs
+            unused = PreDeployExecutor.unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
+            if unused.database:
                 return plan
             inference = Inference(self.loader, self.connection)
-            harmless = {app for app, new in new_apps.items() if new and _only_changes_own_tables(self.loader, app)}
             verdicts = [
                 pre("belongs to a new app")
-                if migration.app_label in harmless and not inference.declared(_key(migration))
+                if migration.app_label in unused.apps and not inference.declared(_key(migration))
                 else _directed(inference, migration, backward)
                 for migration, backward in plan
             ]
@@ -120,18 +124,16 @@ def _stage_in_django_syzygy(migration: Any, backward: bool) -> str:
         return UNKNOWN
 
 
-def _new_apps(loader: Any, connection: Any) -> Dict[str, bool]:
-    """For each app that has migrations, whether the database has neither a record of them nor a table of its models."""
-    tables = set(connection.introspection.table_names())
+def _unused(loader: Any, connection: Any) -> _Unused:
+    tables = {name for name in connection.introspection.table_names() if name != "django_migrations" and not name.startswith("syzygy_")}
     in_use: Set[str] = {app for app, _ in loader.applied_migrations}
-    in_use.update(model._meta.app_label for model in apps.get_models() if model._meta.managed and model._meta.db_table in tables)
-    return {app: app not in in_use for app in {*loader.migrated_apps, *in_use}}
-
-
-def _only_changes_own_tables(loader: Any, app: str) -> bool:
-    """False if the app may have taken over the tables of another."""
-    operations = (one for key, migration in loader.graph.nodes.items() if key[0] == app for one in migration.operations)
-    return not any(isinstance(one, (RunSQL, SeparateDatabaseAndState)) for one in operations)
+    in_use.update(model._meta.app_label for model in apps.get_models() if model._meta.db_table in tables)
+    may_change_other_tables = {
+        app
+        for (app, _), migration in loader.graph.nodes.items()
+        if any(isinstance(operation, (RunSQL, SeparateDatabaseAndState)) for operation in migration.operations)
+    }
+    return _Unused(not tables and not in_use, set(loader.migrated_apps) - in_use - may_change_other_tables)
 
 
 def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> DjangoPlan:
