@@ -15,7 +15,7 @@ e2e_python(e2e_django_presence tests.e2e.django.test_presence SYZYGYD=$<TARGET_F
 e2e_python(e2e_django_contract tests.e2e.django.test_contract SYZYGYD=$<TARGET_FILE:syzygyd>)
 e2e_python(e2e_django_tls tests.e2e.django.test_tls SYZYGYD=$<TARGET_FILE:syzygyd>)
 e2e_python(e2e_django_lint tests.e2e.django.test_lint SYZYGY=$<TARGET_FILE:syzygy>)
-foreach(module stage_inference stages)
+foreach(module stage_inference stage_split stage_oracle stages)
   e2e_python(e2e_django_${module} tests.e2e.django.test_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
   set_tests_properties(e2e_django_${module} PROPERTIES LABELS "python;server;e2e;django")
 endforeach()

@@ -1,7 +1,8 @@
 """Pre-deploy and post-deploy stages of Django migrations, for projects without django-syzygy.
 
-``planning`` is the entry point for ``migrate``. ``inference`` decides the stage of a migration from ``config``, ``operations``, ``fields``
-and ``sql``. This module does not import Django, so that ``settings.py`` can import :class:`Stage`.
+The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrations`` and ``checks``. ``inference`` decides the stage of a
+migration from ``config``, ``operations``, ``fields`` and ``sql``. This module does not import Django, so that ``settings.py``
+can import :class:`Stage`.
 """
 
 import enum

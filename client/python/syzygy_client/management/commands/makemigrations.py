@@ -1,7 +1,7 @@
 """``manage.py makemigrations --lint``: what was just written, before ``syzygylint``. Migrations with errors are deleted, unless one wants them.
 
 Over django-syzygy's command where that is installed, so that its splitting into stages stays. ``MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS = True``
-is ``--lint`` always.
+is ``--lint`` always. Without django-syzygy, ``SYZYGY_STAGES = True`` splits the migrations into stages.
 """
 
 import os
@@ -20,6 +20,7 @@ from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import render
 from syzygy_client.lint.source import shown_path
 from syzygy_client.lint.sql import Key
+from syzygy_client.stages.writing import SplitsMigrations
 
 if apps.is_installed("syzygy"):
     from syzygy.management.commands import makemigrations as base
@@ -30,7 +31,7 @@ QUESTION = """
 Migrations with errors are deleted, and those that need them. Do you want to keep them, to mend them or to ignore their findings? [y/N]"""
 
 
-class Command(base.Command):
+class Command(base.Command, SplitsMigrations):
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         parser.add_argument("--lint", action="store_true", help="Lint what is written, and delete what has errors.")
@@ -41,7 +42,9 @@ class Command(base.Command):
         super().handle(*args, **options)
 
     def write_migration_files(self, changes: Dict[str, List[Any]], *more: Any, **named: Any) -> None:
+        changes = self.staged(changes)
         super().write_migration_files(changes, *more, **named)
+        self.write_stages(changes)
         if self.lint is None or self.dry_run:
             return
         written: Dict[Key, Any] = {
