@@ -200,6 +200,9 @@ class OracleTest(unittest.TestCase):
         shop.write("shop/models.py", models + "    level = IntegerField(default=1)\n")
         self.assertIn("without --update", self.manage(shop, "makemigrations", "--update", code=1))
         self.assertEqual(self.files(shop), ["0001_initial.py", "0002_more.py"])
+        shop.step("0003_fill", "migrations.RunPython(print)", "0002_more", more='stage = "post_deploy"')
+        shop.write("shop/models.py", models + "    level = IntegerField(null=True)\n")
+        self.assertIn("without --update", self.manage(shop, "makemigrations", "--update", code=1))
 
     def serve(self, shop: Shop, release: str, values: str) -> List[Process]:
         """Starts an instance of the current models in each cluster."""

@@ -76,7 +76,7 @@ def _divide(ordered: List[Any], judge: Judge, final: ProjectState) -> List[_Part
         early: List[Any] = []
         late: List[Any] = []
         ambiguous = False
-        for operation in (half for whole in migration.operations for half in _halves(app, whole, judge, final)):
+        for operation in (half for whole in migration.operations for half in halves_of(app, whole, judge, final)):
             subjects = _subjects(app, operation, judge.state)
             kind = judge.apply(app, operation).kind
             needed = next((postponed[one] for one in sorted(subjects) if one in postponed), None)
@@ -92,7 +92,7 @@ def _divide(ordered: List[Any], judge: Judge, final: ProjectState) -> List[_Part
     return parts
 
 
-def _halves(app: str, operation: Any, judge: Judge, final: ProjectState) -> List[Any]:
+def halves_of(app: str, operation: Any, judge: Judge, final: ProjectState) -> List[Any]:
     model = (app, model_of(operation))
     if model in judge.new_models or model not in final.models:  # only one of the two releases writes to the table
         return [operation]
