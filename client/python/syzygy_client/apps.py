@@ -8,7 +8,7 @@ from django.conf import settings
 from django.core import checks
 from django.core.management import get_commands, load_command_class
 
-from . import serving
+from . import chain, serving
 from .errors import ConfigurationError
 from .settings import ROUNDS
 from .stages.checks import check_stages
@@ -21,6 +21,7 @@ class SyzygyClientConfig(AppConfig):
     def ready(self) -> None:
         checks.register(check_order)
         checks.register(check_stages)
+        checks.register(chain.check_hidden_commands)
         checks.register(check_presence, deploy=True)
         if serving.asked(os.environ):
             serving.watch()
@@ -31,7 +32,7 @@ def check_order(**_: Any) -> List[checks.CheckMessage]:
     first = get_commands()["migrate"]
     if not hasattr(settings, ROUNDS) or first == "syzygy_client":
         return []
-    if isinstance(load_command_class(first, "migrate"), type(load_command_class("syzygy_client", "migrate"))):
+    if isinstance(load_command_class(first, "migrate"), chain.command_class("syzygy_client", "migrate")):
         return []
     return [
         checks.Warning(

@@ -6,9 +6,8 @@ transaction, the step lock for one outside.
 
 import hashlib
 import os
-import time
-from contextlib import contextmanager
-from typing import Any, Iterator, List, Optional, Sequence, Tuple
+from contextlib import contextmanager, suppress
+from typing import Any, Callable, Iterator, List, Optional, Sequence, Tuple
 
 from django.db import transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
@@ -22,7 +21,12 @@ Row = Sequence[Any]
 
 LOCK_STATES = ("55P03", "40P01")  # not given in time, or never would have been
 MADE_STATES = ("42P06", "42P07", "42701", "42710", "23505")
-LOST_STATES = ("57P01", "57P02", "57P03")
+LOST_STATES = ("57P01", "57P02", "57P03", "25P03")
+SERIALIZATION_FAILURE = "40001"
+
+LEASE_SECONDS = 15.0  # the daemon's default, for a run without a round
+IDLE_TIMEOUT = "idle_in_transaction_session_timeout"
+IDLE, BUSY, OPEN, ABORTED = range(4)  # of a transaction, as libpq numbers them
 
 
 def state_of(error: Optional[BaseException]) -> str:
@@ -46,6 +50,15 @@ def is_made_already(error: BaseException) -> bool:
     return state_of(error) in MADE_STATES or (not state_of(error) and "already exists" in str(error))  # SQLite has no states
 
 
+def tightened(setting: str, milliseconds: int, local: bool = True) -> str:
+    """An SQL expression that lowers a timeout and never raises it."""
+    return f"pg_catalog.set_config('{setting}', least(nullif({_milliseconds(setting)}, 0), {milliseconds})::text, {str(local).lower()})"
+
+
+def _milliseconds(setting: str) -> str:
+    return f"(extract(epoch from pg_catalog.current_setting('{setting}')::interval) * 1000)::bigint"
+
+
 class Database:
     """Of one connection. Nothing is held open between two calls, save for the step lock, which ends with the session."""
 
@@ -56,6 +69,7 @@ class Database:
         self.connection = connection
         self.application = application
         self.schema = SCHEMA
+        self.lease = LEASE_SECONDS  # how long a frozen process may keep its locks
         self._session: object = None  # of the driver's, which our last statement went through
 
     def execute(self, sql: str, params: Sequence[object] = ()) -> List[Row]:
@@ -76,6 +90,26 @@ class Database:
 
     def _alive(self) -> bool:
         return True
+
+    def transaction_state(self) -> int:
+        raise NotImplementedError
+
+    def keeps_snapshot(self) -> bool:
+        """Is the isolation level above READ COMMITTED? Asking takes no snapshot."""
+        return False
+
+    def commit_synchronously(self) -> None:
+        """For this transaction."""
+
+    def read_settings(self) -> None:
+        """Before a step, and outside its transaction: notes the session's own timeouts."""
+
+    def limit_idle_session(self) -> None:
+        """Extends the limit on idle transactions to all of them, until the step lock is released."""
+
+    def heartbeat(self) -> Optional[Callable[[], None]]:
+        """What another thread must call several times per lease during a step, to show that this process is not frozen."""
+        return None
 
     def names(self) -> "dict[str, str]":
         """What stands for the names in braces of ledger.sql."""
@@ -115,7 +149,7 @@ class Database:
 
     @contextmanager
     def step(self, lock_timeout: float) -> Iterator[None]:
-        """The transaction that a migration runs in."""
+        """The transaction that a migration runs in, at the connection's own isolation level. `lock_timeout`: for all its statements; 0: none."""
         raise NotImplementedError
         yield
 
@@ -161,10 +195,60 @@ class Postgres(Database):
         self._step_key = _lock_key(f"syzygy step lock\n{SCHEMA}\n{application}")
         self._prepare_key = _lock_key(f"syzygy prepare\n{SCHEMA}")
         self._looks_for_clients: Optional[bool] = None
+        self._own_idle_timeout = 0  # the session's, in milliseconds, before the current step lowered it
 
     def _alive(self) -> bool:
+        return not self.is_closed()
+
+    def is_closed(self) -> bool:
         raw = self.connection.connection
-        return raw is not None and not raw.closed
+        return raw is None or bool(raw.closed)
+
+    def raw(self, sql: str, params: Optional[Sequence[object]] = None, fetch: bool = False) -> List[Row]:
+        """Runs SQL between a migration's statements, unseen by execute wrappers and by cursors that send statements of their own."""
+        self.connection.ensure_connection()
+        self._session = self.connection.connection
+        with self.connection.wrap_database_errors, self.connection.connection.cursor() as cursor:
+            cursor.execute(sql, params)
+            return list(cursor.fetchall()) if fetch else []
+
+    def transaction_state(self) -> int:
+        return ABORTED if self.is_closed() else int(self.connection.connection.info.transaction_status)
+
+    def in_transaction(self) -> bool:
+        """Will the next statement run in a transaction block?"""
+        if self.transaction_state() == IDLE and not self.connection.get_autocommit():
+            self.raw("show lock_timeout")  # the driver sends BEGIN with its first statement
+        return self.transaction_state() != IDLE
+
+    def keeps_snapshot(self) -> bool:
+        return self.raw("show transaction_isolation", fetch=True)[0][0] in ("repeatable read", "serializable")
+
+    def commit_synchronously(self) -> None:
+        self.execute(
+            "select pg_catalog.set_config('synchronous_commit', 'on', true) where pg_catalog.current_setting('synchronous_commit') = 'off'"
+        )
+
+    def idle_limit(self, local: bool = True) -> str:
+        """An SQL expression: the server ends this session, and so its locks, if it is idle in a transaction for a lease."""
+        return tightened(IDLE_TIMEOUT, round(self.lease * 1000), local)
+
+    def read_settings(self) -> None:
+        self._own_idle_timeout = int(self.execute(f"select {_milliseconds(IDLE_TIMEOUT)}")[0][0])
+
+    def heartbeat(self) -> Optional[Callable[[], None]]:
+        raw = self.connection.connection
+        if 0 < self._own_idle_timeout <= self.lease * 1000:
+            return None  # the role's own timeout is in force, and must not be defeated
+
+        def beat() -> None:
+            # Any message restarts the server's timer, also one that fails in an aborted transaction.
+            with suppress(self.connection.Database.Error):
+                if not raw.closed and raw.info.transaction_status in (OPEN, ABORTED):
+                    with raw.cursor() as cursor:
+                        cursor.execute("show lock_timeout")
+
+        return beat
 
     def names(self) -> "dict[str, str]":
         return {
@@ -238,8 +322,9 @@ class Postgres(Database):
         outermost = not self.connection.in_atomic_block
         with transaction.atomic(using=self.connection.alias):
             if outermost:
-                self.execute("set transaction isolation level read committed, read write")
-                self.execute("set local lock_timeout = '500ms'")
+                self.execute(
+                    f"set transaction isolation level read committed, read write; set local lock_timeout = '500ms'; select {self.idle_limit()}"
+                )
             yield
 
     @contextmanager
@@ -255,15 +340,12 @@ class Postgres(Database):
         looks = self._can_look_for_clients()
         outermost = not self.connection.in_atomic_block
         with transaction.atomic(using=self.connection.alias):
-            if outermost:  # whoever waits for the fence must then see what its holder has done
-                self.execute("set transaction isolation level read committed, read write")
+            settings = ["set transaction read write"] if outermost else []
             if looks:
-                self.execute(f"set local client_connection_check_interval = {CHECK_CLIENT_MS}")
+                settings.append(f"set local client_connection_check_interval = {CHECK_CLIENT_MS}")
             if lock_timeout:
-                self.execute(
-                    "select pg_catalog.set_config('lock_timeout', %s, true) where pg_catalog.current_setting('lock_timeout') = '0'",
-                    [f"{lock_timeout * 1000:.0f}ms"],
-                )
+                settings.append(f"select {tightened('lock_timeout', max(round(lock_timeout * 1000), 1))}")
+            self.execute("; ".join((*settings, f"select {self.idle_limit()}")))
             yield
 
     def row_lock(self, nowait: bool) -> str:
@@ -296,9 +378,12 @@ class Postgres(Database):
             self.execute(f"set client_connection_check_interval = {CHECK_CLIENT_MS}")
         return held
 
+    def limit_idle_session(self) -> None:
+        self.execute(f"select {self.idle_limit(local=False)}")
+
     def release_step_lock(self) -> None:
-        for name in ("application", "token", "incarnation", "reason"):
-            self.execute(f"reset syzygy.{name}")
+        resets = "".join(f"reset syzygy.{name}; " for name in ("application", "token", "incarnation", "reason"))
+        self.execute(f"{resets}set {IDLE_TIMEOUT} = {self._own_idle_timeout}")
         self.execute("select pg_catalog.pg_advisory_unlock_shared(%s::bigint)", [self._step_key])
 
     def step_lock_free(self, exclusive: bool) -> bool:
@@ -369,6 +454,9 @@ class Sqlite(Database):
             "now": "cast((julianday('now') - 2440587.5) * 86400000 as integer)",
             "ms": "at",
         }
+
+    def transaction_state(self) -> int:
+        return OPEN if self.connection.connection.in_transaction else IDLE
 
     def describe(self) -> str:
         return f"SQLite {self.path}"
@@ -460,7 +548,3 @@ def database_of(connection: BaseDatabaseWrapper, application: str) -> Optional[D
 
 def _lock_key(name: str) -> int:
     return int(hashlib.sha256(name.encode()).hexdigest()[:16], 16) >> 1
-
-
-def pause(seconds: float) -> None:
-    time.sleep(seconds)

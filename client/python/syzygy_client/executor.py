@@ -3,20 +3,24 @@
 Both are subclasses of whichever executor the command uses (django-syzygy's for ``--pre-deploy``), and change nothing of what it does.
 """
 
-import random
 import sys
 import time
 from typing import Any, Callable, Dict, List, Optional, Tuple, Type
 
+from django.db import connections
 from django.db.migrations import Migration
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 from django.db.utils import DatabaseError, InterfaceError
 
 from .compare import Claim
-from .databases import is_lock_timeout
-from .fence import Busy, Changed, Commits, Name, Target, Unfinished, words_of
+from .databases import Postgres, is_lock_timeout
+from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
+from .forecast import expected_locks, is_repeatable
+from .lock_wait import LockNotGranted, LockWait, StartOver
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
+from .settings import RoundSettings
+from .step_guard import StepGuard
 
 try:
     from syzygy.exceptions import AmbiguousStage
@@ -24,9 +28,8 @@ try:
 except ImportError:  # without django-syzygy nobody says a stage
     must_post_deploy_migration = None
 
-LOCK_ATTEMPTS = 60
 LOSSES_MAX = 5  # connections that one migration may cost: it may be what ends them
-PAUSE_SECONDS = (0.1, 5.0)
+POLL_SECONDS = 0.25
 SETTLE_SECONDS = 600.0  # for a server that is away to come back
 WAITING = "waiting for another process that migrates"
 
@@ -52,6 +55,22 @@ def planning(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
             raise Planned(plan, self.loader.disk_migrations)
 
     return Planning
+
+
+def idle(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
+    """An executor that applies nothing, so that the command only sends its signals."""
+
+    class Idle(base):
+        def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
+            plan: DjangoPlan = super().migration_plan(targets, clean_start=True) if clean_start else []
+            return plan
+
+    return Idle
+
+
+def uses_transaction(connection: Any, atomic: bool) -> bool:
+    """A backend may run even an atomic migration without one."""
+    return bool(connection.schema_editor(atomic=atomic).atomic_migration)
 
 
 def step_of(migration: Migration, backward: bool, staged: bool, fake: bool, unknown: str) -> Step:
@@ -98,14 +117,15 @@ class Run:
         first: int,
         claim: Optional[Claim],
         who: str,
-        lock_timeout: float,
+        settings: RoundSettings,
         tell: Callable[[int, str, str], None],
         warn: Callable[[str], None],
     ) -> None:
-        self._target, self._claim, self._who, self._lock_timeout = target, claim, who, lock_timeout
+        self._target, self._claim, self._who, self._settings = target, claim, who, settings
         self._tell, self._warn = tell, warn
         self._steps = {step.id: (index, step) for index, step in enumerate(plan.steps)}
         self._count = len(plan.steps)
+        self._footing = Footing()
         self.done = first
         self.at = ""  # the step that is being run
 
@@ -114,6 +134,7 @@ class Run:
 
         class Guarding(base):
             def migrate(self, *args: Any, **named: Any) -> ProjectState:
+                run._footing = Footing(set(self.loader.applied_migrations) - set(self.loader.replacements))
                 if run._count:
                     run._target.make_recorder(run._claim)
                 return super().migrate(*args, **named)
@@ -147,75 +168,98 @@ class Run:
         apply: Callable[[ProjectState], ProjectState],
         skip: Callable[[ProjectState], ProjectState],
     ) -> ProjectState:
-        """Runs one, again and again where a lock was not given or a connection was lost: what its transaction did is then gone. `skip` goes on
-        from one that turned out to be applied."""
+        """Runs one migration. `skip` goes on from one that turned out to be committed when its connection was lost."""
         known = self._steps.get(str(migration))
         if known is None:
             raise Changed(f"{migration} is not what was planned: the database has changed meanwhile")
         index, step = known
-        last = index + 1 == self._count
         self.at = step.id
         self._tell(index, step.id, "")
-        if not (step.atomic or fake):
-            return self._outside(index, step, last, apply, state)
+        atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
+        repeatable = fake or (atomic and is_repeatable(migration))
+        locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
         before = _without_apps(state)  # applying changes the state, also where it fails
-        attempt, losses, pause = 1, 0, PAUSE_SECONDS[0]
+        losses, began = 0, time.monotonic()
         while True:
+            guard = StepGuard(self._target, step, self._claim, self._footing, self._who, locks, self._warn)
             try:
-                with self._target.atomic_step(step, self._claim, self._who, last, self._lock_timeout, fake):
+                if locks is not None:
+                    locks.before_attempt()
+                with guard.atomic(migration, fake, self._settings.lock_timeout if repeatable else 0) if atomic else guard.outside():
                     state = apply(state)
                 break
             except (Busy, Unfinished) as error:
-                self._wait(index, step, error)
-                continue
-            except Commits:
-                why_not = self._target.fences_outside()
-                how = f"unfenced: {why_not}" if why_not else "guarded like one with atomic = False"
-                self._warn(f"{step.id} ends its transaction by itself; it is rolled back, and runs again {how}")
-                return self._outside(index, step, last, apply, before)
-            except (DatabaseError, InterfaceError) as error:
-                if self._target.is_lost(error) and losses < LOSSES_MAX:
-                    losses += 1
-                    self._warn(f"the connection to the database was lost during {step.id}; finding out what became of it")
-                    if self._settled(step):
-                        state = skip(_without_apps(before))
-                        break
-                elif is_lock_timeout(error) and attempt < LOCK_ATTEMPTS and self._lock_timeout:
-                    attempt += 1
-                    note = f"a lock was not given within {self._lock_timeout * 1000:.0f} ms; attempt {attempt} of {LOCK_ATTEMPTS}"
-                    self._tell(index, step.id, note)
-                    self._warn(f"{step.id}: {note}")
-                    time.sleep(pause * random.uniform(0.5, 1.0))
-                    pause = min(pause * 2, PAUSE_SECONDS[1])
-                else:
-                    raise
-            state = _without_apps(before)
-        self.done = index + 1
-        return state
-
-    def _outside(
-        self, index: int, step: Step, last: bool, apply: Callable[[ProjectState], ProjectState], state: ProjectState
-    ) -> ProjectState:
-        while True:
-            try:
-                with self._target.outside_step(step, self._claim, self._who, last):
-                    state = apply(state)
-                self.done = index + 1
-                return state
-            except (Busy, Unfinished) as error:
-                self._wait(index, step, error)
+                self._wait(index, step, error, guard)
+            except StartOver:
+                pass
+            except LockNotGranted:
+                raise
             except (DatabaseError, InterfaceError) as error:
                 if self._target.is_lost(error):
-                    raise Lost(
-                        f"{step.id} runs outside a transaction, and its connection was lost: nobody knows how far it came"
-                    ) from error
-                raise
+                    losses += 1
+                    if self._recover(step, guard, error, repeatable, losses):
+                        state = skip(_without_apps(before))
+                        break
+                elif is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
+                    self._timed_out(locks, error, began)
+                else:
+                    raise
+            if guard.started:
+                state = _without_apps(before)
+        assert guard.recorded is not None
+        self._footing, self.done = guard.recorded, index + 1
+        return state
 
-    def _wait(self, index: int, step: Step, why: Exception) -> None:
-        if isinstance(why, Unfinished) and self._target.abandoned(step):
+    def finish(self) -> None:
+        """After post_migrate: makes the run durable, and records the round's success."""
+        if self._footing.seq:
+            self._target.finish(self._claim, self._footing, SETTLE_SECONDS)
+
+    def _lock_wait(
+        self, index: int, step: Step, migration: Migration, state: ProjectState, atomic: bool, repeatable: bool
+    ) -> Optional[LockWait]:
+        db, settings = self._target.database, self._settings
+        if not isinstance(db, Postgres) or not settings.lock_timeout:
+            return None
+
+        def tell(note: str) -> None:
+            self._tell(index, step.id, note)
+            self._warn(f"{step.id}: {note}")
+
+        expected = expected_locks(migration, step.direction == DOWN, state, db.connection) if atomic else []
+        return LockWait(db, settings.lock_timeout, settings.lock_patience, expected, repeatable, tell)
+
+    def _wait(self, index: int, step: Step, why: Exception, guard: StepGuard) -> None:
+        if guard.started or (isinstance(why, Unfinished) and self._target.abandoned(step)):
             raise why
         self._tell(index, step.id, WAITING)
-        time.sleep(0.25)
+        time.sleep(POLL_SECONDS)
+
+    def _timed_out(self, locks: Optional[LockWait], error: Exception, began: float) -> None:
+        if locks is not None:
+            locks.timed_out(error)
+        elif not self._settings.lock_timeout or 0 < self._settings.lock_patience < time.monotonic() - began:
+            raise error
+        else:
+            time.sleep(POLL_SECONDS)
+
+    def _recover(self, step: Step, guard: StepGuard, error: Exception, repeatable: bool, losses: int) -> bool:
+        """After a lost connection. True: the migration was committed. False: it was rolled back, and may run again."""
+        if guard.marked:
+            raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: nobody knows how far it came") from error
+        if losses > LOSSES_MAX:
+            raise error
+        self._warn(f"the connection to the database was lost during {step.id}; finding out what became of it")
+        if self._settled(step):
+            if guard.recorded is None:
+                raise Changed(f"another process has run {step.id} meanwhile")
+            return True
+        own = self._target.database.connection
+        others = [one.alias for one in connections.all(initialized_only=True) if one is not own and one.connection is not None]
+        if guard.started and not repeatable and others:
+            self._warn(f"{step.id} is not run again: its writes through the connection {others[0]!r}, if any, were not rolled back")
+            raise error
+        return False
 
     def _settled(self, step: Step) -> bool:
         """Was it committed before the connection was lost?"""
@@ -227,9 +271,8 @@ class Run:
     def why(self, error: BaseException) -> str:
         """For the other parties: what failed and how, and nothing of the data."""
         place = _place_in_migration(error)
-        return f"{self.at or 'migrate'} failed with {type(error).__name__}{place}" + (
-            f": {words_of(error)}" if isinstance(error, DatabaseError) else ""
-        )
+        what = "post_migrate" if self.done == self._count else self.at or "migrate"
+        return f"{what} failed with {type(error).__name__}{place}" + (f": {words_of(error)}" if isinstance(error, DatabaseError) else "")
 
 
 def _without_apps(state: ProjectState) -> ProjectState:

@@ -7,25 +7,24 @@ outside holds the step lock of its session, and leaves a mark until it is done. 
 
 import random
 import time
-from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import AbstractSet, Callable, Iterator, Optional, Tuple, Union
+from typing import AbstractSet, Callable, Optional, Tuple, Union
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.recorder import MigrationRecorder
-from django.db.utils import DatabaseError
+from django.db.utils import DatabaseError, InterfaceError
 
 from .compare import Begun, Claim, Snapshot
 from .daemon import Message, printable
-from .databases import Database, database_of, is_lock_timeout, is_made_already
+from .databases import SERIALIZATION_FAILURE, Database, database_of, is_lock_timeout, is_made_already, state_of
 from .errors import RoundEnded, SyzygyError
 from .ledger import LAYOUT, Ledger
 from .plan import UP, Step
 from .rules import EXIT_DATABASE, EXIT_DISAGREE
-from .statements import ends_transaction
 
 POLL_SECONDS = 0.25
 PREPARE_SECONDS = 30.0
+IDLE_SECONDS_MIN = 2.0
 
 LOSSES_MAX = 5  # connections that a claim may cost before another process is asked
 STANDING_MAX = 256  # migrations that the daemon is told of
@@ -54,8 +53,13 @@ class Busy(Exception):
     """Another process is at a migration right now; nothing was done."""
 
 
-class Commits(BaseException):
-    """A migration was about to end the transaction that holds the fence; nothing was done. No Exception, which a RunPython might catch."""
+@dataclass(frozen=True)
+class Footing:
+    """What a step builds on. A failover can lose the latest commits, and the step must not be applied without them."""
+
+    recorded: AbstractSet[Name] = frozenset()  # for a run's first step: the migrations that were applied when it was planned
+    seq: int = 0  # for the others: the history row of the step before
+    step: str = ""
 
 
 @dataclass(frozen=True)
@@ -279,58 +283,86 @@ class Target:
 
     # ---- steps
 
-    @contextmanager
-    def atomic_step(
-        self, step: Step, claim: Optional[Claim], who: str, last: bool, lock_timeout: float, fake: bool = False
-    ) -> Iterator[None]:
-        """The transaction around a migration: the fence is held from its first statement on, and what it did is in the history with it.
-        Without a claim (no round) whoever holds the row may go on, one after the other."""
-        with self._db.step(lock_timeout):
-            held = self._hold(claim)
-            self._check(step, fake)
-            began = time.monotonic()
-            with self._db.connection.execute_wrapper(self._keep_transaction):
-                yield
-            self._done(step, held, who, began, last and claim is not None)
+    @property
+    def database(self) -> Database:
+        return self._db
 
-    def _keep_transaction(self, execute: Callable[..., object], sql: object, *more: object) -> object:
-        if self._db.vendor == "postgresql" and isinstance(sql, str) and ends_transaction(sql):
-            raise Commits
-        return execute(sql, *more)
+    def limit_idle(self, lease: float) -> None:
+        """From now on, this process loses its locks if it is frozen for that many seconds."""
+        self._db.lease = max(lease, IDLE_SECONDS_MIN)
 
-    @contextmanager
-    def outside_step(self, step: Step, claim: Optional[Claim], who: str, last: bool) -> Iterator[None]:
-        """The same around one that runs outside a transaction: the session's lock guards it, and a mark stands until its end is known."""
-        fenced = not self._db.why_no_step_lock()
-        while fenced and not self._db.try_step_lock():
-            self._tell_blocked(False)  # a break-glass run
+    def enter(self, step: Step, claim: Optional[Claim], footing: Footing, who: str, fake: bool = False) -> Claim:
+        """Holds the fence until the current transaction ends, and checks that the step is due. Without a claim (no round), processes take
+        turns. Returns the claim to record."""
+        held = self._hold(claim)
+        self._check(step, fake)
+        if footing.seq:
+            intact = self._ledger.has_history(footing.seq, footing.step)
+        else:
+            intact = footing.recorded <= set(MigrationRecorder(self._db.connection).applied_migrations())
+        if not intact:
+            raise Changed(f"a migration before {step.id} is no longer recorded: the database has failed over, or it was reverted")
+        self._ledger.correct_history(step, who)  # now, while no table is locked
+        return held
+
+    def take_step_lock(self, patience: Optional[float] = None) -> None:
+        """The session lock that guards a step while no transaction holds the fence."""
+        began = time.monotonic()
+        while not self._db.try_step_lock():
+            if patience is not None and time.monotonic() > began + patience:
+                raise Changed("a break-glass run has taken the database")
+            self._tell_blocked(False)
             time.sleep(POLL_SECONDS)
-        try:
-            with self._db.writing():
-                held = self._hold(claim)
-                self._check(step, fake=False)
-                self._ledger.write_begun(step, held)
-                if fenced and claim:  # a pooler would hand the token on to strangers
-                    self._db.present(str(claim.token), claim.incarnation, lasting=True)
-                elif fenced:  # the row's token would go stale in the middle, when a round claims and waits for this step
-                    self._db.give_reason(f"manage.py migrate without a quorum: {step.id}")
-            began = time.monotonic()
+
+    def release_step_lock(self) -> None:
+        if self._db.connection.connection is not None:
             try:
-                yield
-            except BaseException as error:
-                # Else nobody knows how far it came, and the mark says so: a pod that starts again would run it from its beginning.
-                if not self._db.is_lost(error) and not isinstance(error, KeyboardInterrupt):
-                    with self._db.writing():
-                        self._ledger.write_begun_ended(step.id, words_of(error))
-                raise
-            with self._db.writing():
-                self._done(step, held, who, began, last and claim is not None)
-        finally:
-            if fenced and self._db.connection.connection is not None:
-                try:
-                    self._db.release_step_lock()
-                except DatabaseError:
-                    self._db.connection.close()  # the lock ends with the session
+                self._db.release_step_lock()
+            except (DatabaseError, InterfaceError):
+                self._db.connection.close()  # the lock ends with the session
+
+    def mark(self, step: Step, claim: Optional[Claim], held: Claim, locked: bool) -> None:
+        """Records that part of the step may be committed. REQUIRES: :meth:`enter`. `locked`: this session has the step lock."""
+        self._ledger.write_begun(step, held)
+        if not locked:  # a pooler would hand the session's settings on to strangers
+            return
+        self._db.limit_idle_session()
+        if claim:
+            self._db.present(str(claim.token), claim.incarnation, lasting=True)
+        else:  # the row's token would go stale in the middle, when a round claims and waits for this step
+            self._db.give_reason(f"manage.py migrate without a quorum: {step.id}")
+
+    def mark_failed(self, step: Step, error: BaseException) -> None:
+        with self._db.writing():
+            self._ledger.write_begun_ended(step.id, words_of(error))
+
+    def record(self, step: Step, held: Claim, who: str, seconds: float, marked: bool) -> Footing:
+        """In the current transaction. Returns what the next step builds on, once that has committed."""
+        if marked:
+            self._ledger.forget_begun(step.id)
+        return Footing(seq=self._ledger.write_history(step, held, who, int(seconds * 1000)), step=step.id)
+
+    def finish(self, claim: Optional[Claim], last: Footing, seconds: float) -> None:
+        """Returns once the run's steps are durable, and the round's outcome with them. Outlasts a lost connection for `seconds`."""
+        until = time.monotonic() + seconds
+        while True:
+            try:
+                with self._db.writing():
+                    self._db.commit_synchronously()
+                    if claim:
+                        self._hold(claim)
+                    if not self._ledger.flush(last.seq, last.step):
+                        raise Changed(f"{last.step} is no longer recorded: the database has failed over")
+                    if claim:
+                        self._ledger.write_succeeded(claim)
+                return
+            except Busy:
+                pass
+            except DatabaseError as error:
+                self._look_again(error)
+                if time.monotonic() > until:
+                    raise
+            time.sleep(POLL_SECONDS)
 
     def abandoned(self, step: Step) -> bool:
         """Its mark stands, and whoever began it is not known to be at it any more."""
@@ -358,8 +390,9 @@ class Target:
         """Locks the row until the end of the transaction."""
         try:
             fence = self._ledger.fence(self._db.row_lock(True))
+            self._ledger.touch()
         except DatabaseError as error:
-            if is_lock_timeout(error):
+            if is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE:
                 raise Busy from error
             raise
         if fence is None:
@@ -379,11 +412,6 @@ class Target:
             raise Changed(f"{step.id} has been {'applied' if step.direction == UP else 'reverted'} meanwhile")
         if mark is not None and not mark.ended and not fake:  # --fake is how somebody says that it is done
             raise Unfinished(left_unfinished(mark))
-
-    def _done(self, step: Step, claim: Claim, who: str, began: float, last: bool) -> None:
-        self._ledger.write_history(step, claim, who, int((time.monotonic() - began) * 1000))
-        if last:
-            self._ledger.write_succeeded(claim)
 
 
 def _stands(names: Tuple[Name, Tuple[Name, ...]], recorded: AbstractSet[Name]) -> bool:

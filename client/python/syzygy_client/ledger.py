@@ -1,7 +1,6 @@
 """The statements of ledger.sql as functions, on a connection of Django's. A function that writes belongs into a transaction that holds the
 fence's row; none begins or ends one."""
 
-import pkgutil
 import re
 import uuid
 from typing import Dict, List, Optional, Tuple
@@ -10,17 +9,11 @@ from .compare import Applied, Begun, Claim, Fence, Identity
 from .databases import Database, Row
 from .errors import SyzygyError
 from .plan import DOWN, UP, Step, step_key
+from .sql_files import read_statements
 
 LAYOUT = 2  # the newest that this package knows
 
-
-def _read() -> Dict[str, str]:
-    text = (pkgutil.get_data(__package__, "ledger.sql") or b"").decode()
-    parts = re.split(r"^--- (.*)\n", text, flags=re.MULTILINE)
-    return {name: re.sub(r"--[^\n]*", "", sql).strip() for name, sql in zip(parts[1::2], parts[2::2])}
-
-
-_SQL = _read()
+_SQL = {**read_statements("ledger.sql"), **read_statements("steps.sql")}
 
 
 class Ledger:
@@ -100,6 +93,9 @@ class Ledger:
     def is_applied(self, step: str) -> bool:
         return bool(self._run("is applied", step_key(step)))
 
+    def has_history(self, seq: int, step: str) -> bool:
+        return bool(self._run("has history", str(seq), step))
+
     def begun(self) -> Dict[str, Begun]:
         """By step_key()."""
         return {step_key(str(row[0])): Begun(str(row[0]), str(row[2]), str(row[5])) for row in self._run("begun")}
@@ -126,7 +122,6 @@ class Ledger:
         self._run("name target", name)
 
     def write_begun(self, step: Step, claim: Claim) -> None:
-        self.forget_begun(step.id)
         self._run("begin step", step_key(step.id), step.id, step.direction, claim.round, str(claim.token), claim.incarnation)
 
     def forget_begun(self, step: str) -> None:
@@ -135,14 +130,17 @@ class Ledger:
     def write_begun_ended(self, step: str, words: str) -> None:
         self._run("begun ended", step_key(step), words)
 
-    def write_history(self, step: Step, claim: Claim, who: str, took_ms: int) -> None:
-        """Of a step that Django has recorded, which is what counts: a history that says otherwise is set right first."""
+    def correct_history(self, step: Step, who: str) -> None:
+        """Before a step that is due by Django's records, which are what counts: sets right a history that says otherwise."""
         self.forget_begun(step.id)
         if step.direction == UP and self.is_applied(step.id):
             self._write(Step(step.id, "", DOWN, ""), Claim(), who, 0, adopted=True)
-        self._write(step, claim, who, took_ms, adopted=False)
 
-    def _write(self, step: Step, claim: Claim, who: str, took_ms: int, adopted: bool) -> None:
+    def write_history(self, step: Step, claim: Claim, who: str, took_ms: int) -> int:
+        """Returns the row's seq."""
+        return self._write(step, claim, who, took_ms, adopted=False)
+
+    def _write(self, step: Step, claim: Claim, who: str, took_ms: int, adopted: bool) -> int:
         key = step_key(step.id)
         row = (
             step.id,
@@ -159,6 +157,14 @@ class Ledger:
         ((seq,),) = self._run("history", *row)
         if step.direction == DOWN:
             self._run("revert", key, str(seq))
+        return int(seq)
+
+    def touch(self) -> None:
+        self._run("touch")
+
+    def flush(self, seq: int, step: str) -> bool:
+        """False: that row of the history is gone."""
+        return bool(self._run("flush", str(seq), step))
 
     def write_succeeded(self, claim: Claim) -> None:
         self._run("write outcome", claim.round, str(claim.token), "succeeded")

@@ -119,6 +119,11 @@ class Session:
         self._closed = False
         self._keeper: Optional[threading.Thread] = None
 
+    @property
+    def lease(self) -> float:
+        """In seconds, as the daemon last granted it."""
+        return self._lease
+
     # ---- the main thread
 
     def next(self) -> "Elected | Applied":

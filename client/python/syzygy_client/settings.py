@@ -32,7 +32,8 @@ application        SYZYGY_APPLICATION            whose migrations these are, whe
 release            SYZYGY_RELEASE                what this image calls itself
 presence           SYZYGY_PRESENCE               ``true``: the application's processes tell that this release runs (:mod:`syzygy_client.presence`)
 instance_file      SYZYGY_INSTANCE_FILE          where they find each other and their predecessors; without it the directory for temporary files
-lock_timeout       SYZYGY_LOCK_TIMEOUT           how long a migration may wait for a lock before it steps back and tries again (500 ms; 0: for ever)
+lock_timeout       SYZYGY_LOCK_TIMEOUT           the longest that one attempt may wait in a lock queue (500 ms; 0: wait as plain Django does)
+lock_patience      SYZYGY_LOCK_PATIENCE          how long a migration waits for a lock in total before it fails (5 min; 0: no limit)
 on_blocked         SYZYGY_ON_BLOCKED             ``terminate`` ends the session of a lost applier that is in the way; ``wait`` waits for it
 =================  ============================  ==========================================================================
 
@@ -57,7 +58,7 @@ ROUNDS = "SYZYGY"
 _SHARED = ("url", "party", "token_file", "insecure_token", "ca_file", "cert_file", "key_file", "connect_timeout")
 OPTIONS = {
     BARRIER: (*_SHARED, "prefix", "timeout", "wait"),
-    ROUNDS: (*_SHARED, "target", "application", "release", "presence", "instance_file", "lock_timeout", "on_blocked"),
+    ROUNDS: (*_SHARED, "target", "application", "release", "presence", "instance_file", "lock_timeout", "lock_patience", "on_blocked"),
 }
 
 VARIABLES = {  # of the environment, behind the options
@@ -78,6 +79,7 @@ VARIABLES = {  # of the environment, behind the options
     "presence": "SYZYGY_PRESENCE",
     "instance_file": "SYZYGY_INSTANCE_FILE",
     "lock_timeout": "SYZYGY_LOCK_TIMEOUT",
+    "lock_patience": "SYZYGY_LOCK_PATIENCE",
     "on_blocked": "SYZYGY_ON_BLOCKED",
 }
 
@@ -135,6 +137,7 @@ class RoundSettings:
     instance_file: str = ""
     lock_timeout: float = 0.5
     on_blocked: str = "wait"
+    lock_patience: float = 300.0
 
     def target(self, alias: str, default_alias: str = "default") -> str:
         if alias in self.targets:
@@ -261,6 +264,7 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
         instance_file=source.text("instance_file") or "",
         lock_timeout=source.duration("lock_timeout", RoundSettings.lock_timeout, 3600.0),
         on_blocked=on_blocked,
+        lock_patience=source.duration("lock_patience", RoundSettings.lock_patience),
     )
 
 

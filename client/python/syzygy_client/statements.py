@@ -1,7 +1,7 @@
 """A glance at SQL of PostgreSQL: what its statements begin with. Judging it is the business of the ``syzygy`` program."""
 
 import re
-from typing import List
+from typing import List, Sequence
 
 _NO_CODE = re.compile(
     r"""("[^"]*")|--[^\n]*|/\*.*?\*/|\b[Ee]'(?:[^'\\]|\\.|'')*'|'[^']*'|(?<![\w$])(\$(?:[^\W\d]\w*)?\$).*?\2""", re.DOTALL
@@ -16,7 +16,32 @@ def statements(sql: str) -> List[str]:
     return [" ".join(one.split()) for one in code.split(";") if one.strip()]
 
 
+def is_plain_query(sql: str) -> bool:
+    """A quick test for what a RunPython sends by the million."""
+    return ";" not in sql and sql[:6] in ("SELECT", "INSERT", "UPDATE", "DELETE")
+
+
+def ending(statements: Sequence[str]) -> str:
+    """ "COMMIT" or "ROLLBACK": how the first of them that ends a transaction does so. "" if none does."""
+    for one in statements:
+        if re.fullmatch(rf"(?i){_ENDING}(?: WORK| TRANSACTION)?(?: AND(?: NO)? CHAIN)?", one):
+            return "COMMIT" if one[0] in "CcEe" else "ROLLBACK"
+    return ""
+
+
 def ends_transaction(sql: str) -> bool:
-    if ";" not in sql and sql[:6] in ("SELECT", "INSERT", "UPDATE", "DELETE"):  # as a RunPython sends them by the million
-        return False
-    return any(re.fullmatch(rf"(?i){_ENDING}(?: WORK| TRANSACTION)?(?: AND(?: NO)? CHAIN)?", one) for one in statements(sql))
+    return not is_plain_query(sql) and bool(ending(statements(sql)))
+
+
+def sets_isolation(statement: str) -> bool:
+    return bool(re.match(r"(?i)(?:SET (?:LOCAL |SESSION )?TRANSACTION|(?:BEGIN|START)\b.* ISOLATION )", statement))
+
+
+def controls_transaction(statements: Sequence[str]) -> bool:
+    return any(re.match(rf"(?i){_ENDING}|(?:BEGIN|START|SAVEPOINT|RELEASE)\b", one) or sets_isolation(one) for one in statements)
+
+
+def handles_errors(sql: str, statements: Sequence[str]) -> bool:
+    """A DO block that could swallow a lock timeout, or commit before one."""
+    block = any(re.match(r"(?i)DO\b", one) for one in statements)
+    return block and bool(re.search(r"(?i)\b(?:OTHERS|lock_not_available|55P03|55000|COMMIT|ROLLBACK|CALL)\b", sql))

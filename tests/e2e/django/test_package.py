@@ -43,6 +43,8 @@ class PackageTest(unittest.TestCase):
         for name in (
             "py.typed",
             "ledger.sql",
+            "locks.sql",
+            "steps.sql",
             "management/commands/migrate.py",
             "management/commands/syzygylint.py",
             "lint/project.py",

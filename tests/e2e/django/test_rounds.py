@@ -580,13 +580,13 @@ class RoundsTest(unittest.TestCase):
         self.assertEqual(shop.recorded(), [])
 
     def test_a_lock_that_an_application_holds(self) -> None:
-        """It steps back and tries again, so that nobody queues up behind it."""
+        """It waits outside the lock queue, so that no query waits behind it."""
         shop = self.shop()
         self.ended(shop, shop.together("--pre-deploy"))
         with self.postgres.connect(shop.database) as application:
             application.execute("BEGIN; SELECT * FROM shop_order")
             clusters = shop.together()
-            wait_until("it steps back", lambda: "a lock was not given within 500 ms" in shop.said())
+            wait_until("it steps back", lambda: "waiting for a lock on shop_order" in shop.said())
             with self.postgres.connect(shop.database) as another:
                 another.execute("SET statement_timeout = '5s'; SELECT * FROM shop_order")
             application.execute("COMMIT")

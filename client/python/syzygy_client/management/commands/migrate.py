@@ -7,7 +7,7 @@ import getpass
 import os
 import socket
 import sys
-from typing import Any, Dict, Mapping, Optional, Tuple, Type
+from typing import Any, Dict, Mapping, Optional, Sequence, Tuple, Type
 
 import django
 from django.apps import apps
@@ -20,14 +20,14 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
-from syzygy_client import __version__, rules
+from syzygy_client import __version__, chain, rules
 from syzygy_client.compare import Claim, compare
 from syzygy_client.daemon import Daemon, Message, segment
 from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
-from syzygy_client.executor import WAITING, Lost, Planned, Run, plan_of, planning
+from syzygy_client.executor import WAITING, Lost, Planned, Run, idle, plan_of, planning, uses_transaction
 from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
-from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
+from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
@@ -66,6 +66,11 @@ def voting(options: Mapping[str, Any]) -> Message:
 
 
 class Command(_Base):
+    def __new__(cls, *args: Any, **named: Any) -> Any:
+        # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
+        chosen = chain.migrate_command(cls) if cls is Command and not (args or named) else cls
+        return object.__new__(chosen) if issubclass(chosen, cls) else chosen()
+
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         if not _STAGED:
@@ -149,6 +154,9 @@ class _Migrate:
             return plan
         raise SyzygyError(f"Django {django.get_version()} made no plan: this version is not known to syzygy-client {__version__}")
 
+    def all_atomic(self, steps: Sequence[Step]) -> bool:
+        return all(uses_transaction(self.connection, step.atomic) for step in steps)
+
     def applied(self) -> object:
         return set(MigrationRecorder(self.connection).applied_migrations())
 
@@ -214,11 +222,12 @@ class _Alone(_Migrate):
             if len(steps) >= fewest:  # else the other process goes the same way, for however many migrations
                 changes += 1
             fewest = min(fewest, len(steps))
-            if not all(step.atomic for step in steps) and (why_not := target.fences_outside()):
+            if not self.all_atomic(steps) and (why_not := target.fences_outside()):
                 self.warn(f"migrations with atomic = False run unfenced here: {why_not}")
-            run = Run(target, plan or Plan(), 0, None, self.who, self.rounds.lock_timeout, self._progress, self.warn)
+            run = Run(target, plan or Plan(), 0, None, self.who, self.rounds, self._progress, self.warn)
             try:
                 self.django(run.guarding(self.executor))
+                run.finish()
             except Unfinished as unfinished:
                 raise RoundEnded(str(unfinished), rules.EXIT_INDETERMINATE) from None
             except Changed as changed:
@@ -386,13 +395,13 @@ class _Round(_Migrate):
             return True
         self.say(now.text)
         if now.nothing_pending:  # Django's own words, and its signals
-            self.django(self.executor)
+            self.django(idle(self.executor))
         return False
 
     def _apply(self, session: Session, elected: Elected) -> None:
         self.database.wake()
         why_not = self.database.fences_outside()
-        fenced = not why_not or all(step.atomic for step in elected.plan.steps)
+        fenced = not why_not or self.all_atomic(elected.plan.steps)
         if not fenced:
             self.warn(f"migrations with atomic = False run unfenced here: {why_not}")
         claim = Claim(elected.token, session.me.incarnation, elected.round, fenced, fenced)
@@ -409,6 +418,8 @@ class _Round(_Migrate):
         plan = self.plan() or Plan()
         if not elected.recovery and finding["kind"] == "KIND_WHOLE" and plan != elected.plan:
             finding["kind"] = "KIND_OTHER"
+        if finding["kind"] == "KIND_NOTHING":
+            self._send_signals(session)
         first = session.confirm(claim="CLAIM_COMPLETE", fenced=fenced, finding=finding)
         if first is None:
             return
@@ -419,15 +430,27 @@ class _Round(_Migrate):
             return
         self._run(session, elected, claim, first)
 
+    def _send_signals(self, session: Session) -> None:
+        """Every migration is applied, but the round has no outcome: post_migrate may not have completed. Confirming would end the round."""
+        self.say("the migrations are applied; running the post_migrate handlers")
+        try:
+            self.django(idle(self.executor), verbosity=0)
+        except Exception as error:
+            self.failure = error
+            session.confirm(claim="CLAIM_DECLINED", reason=f"post_migrate failed with {words_of(error)}")
+            raise
+
     def _run(self, session: Session, elected: Elected, claim: Claim, first: int) -> None:
         steps = elected.plan.steps
         run = Run(
-            self.database, elected.plan, first, claim, self.who, self.rounds.lock_timeout,
+            self.database, elected.plan, first, claim, self.who, self.rounds,
             lambda index, step, note: session.progress(index, len(steps), step, note), self.warn,
         )  # fmt: skip
+        self.database.limit_idle(session.lease)
         own_session = self.database.session()
         try:
             self.django(run.guarding(self.executor))
+            run.finish()
         except Interrupted as stopped:
             with self.interrupts.hold():
                 self._leave(session, elected, claim, own_session, stopped)
@@ -448,7 +471,7 @@ class _Round(_Migrate):
         except BaseException as error:
             self.failure = error
             with self.interrupts.hold():
-                self._failed(session, run, len(steps), error)
+                self._failed(session, run, error)
             raise
         else:
             with self.interrupts.hold():
@@ -462,12 +485,9 @@ class _Round(_Migrate):
             self.warn(f"applied, and the outcome stands in the database; the daemon could not be told: {error}")
             sys.exit(0)
 
-    def _failed(self, session: Session, run: Run, steps: int, error: BaseException) -> None:
+    def _failed(self, session: Session, run: Run, error: BaseException) -> None:
         """The cause goes on its way up, whatever the daemon says."""
         try:
-            if run.done == steps:  # a handler of post_migrate, say: the migrations stand
-                session.report("SUCCEEDED", stepsDone=steps, inTarget=True, sessionEnded=True)
-                return
             session.report("FAILED", message=run.why(error), failedStep=run.at, stepsDone=run.done, sessionEnded=True)
             session.next()  # and with it what is to be acknowledged
         except SyzygyError as told:
@@ -485,7 +505,11 @@ class _Round(_Migrate):
         if snapshot is None:
             session.leave(stopped.why)
             return
-        session.leave(stopped.why, sessionEnded=True, finding=compare(elected.plan, elected.round, snapshot, snapshot.claim))
+        finding = compare(elected.plan, elected.round, snapshot, snapshot.claim)
+        if finding["kind"] == "KIND_NOTHING":  # that finding would end the round, and post_migrate has not completed
+            session.leave(stopped.why, sessionEnded=True)
+        else:
+            session.leave(stopped.why, sessionEnded=True, finding=finding)
         self.say("left the round; the others go on without this process")
 
 

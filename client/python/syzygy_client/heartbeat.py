@@ -1,0 +1,29 @@
+"""A thread that keeps a migration's transaction alive while its Python code computes. A frozen process sends nothing, and the server ends it."""
+
+import threading
+from typing import Callable, Optional
+
+
+class Heartbeat:
+    """Calls `beat` every `interval` seconds between `with` and its end, but never while another thread holds :attr:`quiet`."""
+
+    def __init__(self, beat: Optional[Callable[[], None]], interval: float) -> None:
+        self._beat, self._interval = beat, interval
+        self._stopped = threading.Event()
+        self.quiet = threading.RLock()
+
+    def __enter__(self) -> "Heartbeat":
+        if self._beat is not None:
+            threading.Thread(target=self._run, args=(self._beat,), name="syzygy heartbeat", daemon=True).start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+        with self.quiet:  # waits for a beat in progress
+            pass
+
+    def _run(self, beat: Callable[[], None]) -> None:
+        while not self._stopped.wait(self._interval):
+            with self.quiet:
+                if not self._stopped.is_set():
+                    beat()

@@ -1,0 +1,233 @@
+"""One attempt at one migration, behind the fence, in the transaction mode that it has in plain Django.
+
+An atomic migration shares its transaction with the fence and the history. A migration that has no transaction, or that leaves it, is guarded by
+the step lock and by a mark in the database. The mark is committed no later than the migration's first change, so nothing is run again to switch.
+"""
+
+import time
+from contextlib import ExitStack, contextmanager
+from typing import Any, Callable, Iterator, List, Optional, Sequence, Tuple, TypeVar
+
+from django.db import transaction
+from django.db.migrations import Migration
+
+from .compare import Claim
+from .databases import ABORTED, IDLE
+from .fence import Busy, Changed, Footing, Target
+from .heartbeat import Heartbeat
+from .lock_wait import LockWait
+from .plan import Step
+from .statements import ending, is_plain_query, sets_isolation, statements
+
+STEP_LOCK_SECONDS = 5.0  # to get it in the middle of a transaction, which a break-glass run may be waiting for
+BEATS_PER_LEASE = 4
+T = TypeVar("T")
+
+
+class StepGuard:
+    def __init__(
+        self,
+        target: Target,
+        step: Step,
+        claim: Optional[Claim],
+        footing: Footing,
+        who: str,
+        locks: Optional[LockWait],
+        warn: Callable[[str], None],
+    ) -> None:
+        self._target, self._step, self._claim, self._footing, self._who = target, step, claim, footing, who
+        self._locks, self._warn = locks, warn
+        self._db = target.database
+        self._connection = self._db.connection
+        self._held = Claim()
+        self._locked = False  # this session has the step lock
+        self._own = False  # the current statement is ours
+        self._prelude: Optional[List[Tuple[str, Any]]] = None  # the operations' statements, as long as all of them are SET
+        self._began = 0.0
+        self.started = False  # the migration's code has been called
+        self.marked = False  # part of the migration may be committed
+        self.recorded: Optional[Footing] = None  # its history row; committed if the guard ends without an error
+
+    @contextmanager
+    def atomic(self, migration: Migration, fake: bool, lock_timeout: float) -> Iterator[None]:
+        with self._ending(), self._db.step(lock_timeout):
+            self._held = self._target.enter(self._step, self._claim, self._footing, self._who, fake)
+            with self._running(), self._sharing_transaction(migration):
+                yield
+            self._record()
+
+    @contextmanager
+    def outside(self) -> Iterator[None]:
+        with self._ending():
+            if not self._db.why_no_step_lock():
+                self._target.take_step_lock()
+                self._locked = True
+            with self._db.writing():
+                self._held = self._target.enter(self._step, self._claim, self._footing, self._who)
+                self._target.mark(self._step, self._claim, self._held, self._locked)
+            self.marked = True
+            with self._running():
+                yield
+            with self._db.writing():
+                self._record()
+
+    def _record(self) -> None:
+        self.recorded = self._target.record(self._step, self._held, self._who, time.monotonic() - self._began, self.marked)
+
+    @contextmanager
+    def _ending(self) -> Iterator[None]:
+        self._db.read_settings()
+        try:
+            yield
+        except BaseException as error:
+            # Otherwise the mark stays open: a restarted pod must not run the migration from its beginning.
+            if self.marked and not self._db.is_lost(error) and not isinstance(error, KeyboardInterrupt):
+                self._target.mark_failed(self._step, error)
+            raise
+        finally:
+            if self._locked:
+                self._target.release_step_lock()
+
+    @contextmanager
+    def _running(self) -> Iterator[None]:
+        connection = self._connection
+        commit, rollback, close = connection.commit, connection.rollback, connection.close
+        heartbeat = Heartbeat(self._db.heartbeat(), self._db.lease / BEATS_PER_LEASE)
+
+        def end(how: str, call: Callable[[], None]) -> None:
+            with heartbeat.quiet:  # a beat just after the end would begin another transaction
+                if self.marked or self._own or connection.in_atomic_block or not how:
+                    call()
+                else:
+                    self._end_transaction(how, call)
+
+        self.started, self._began = True, time.monotonic()
+        with ExitStack() as stack:
+            stack.enter_context(_replaced(connection, "commit", lambda: end("COMMIT", commit)))
+            stack.enter_context(_replaced(connection, "rollback", lambda: end("ROLLBACK", rollback)))
+            stack.enter_context(_replaced(connection, "close", lambda: end("", close)))
+            stack.enter_context(connection.execute_wrapper(self._statement))
+            stack.enter_context(heartbeat)
+            yield
+
+    @contextmanager
+    def _sharing_transaction(self, migration: Migration) -> Iterator[None]:
+        """The schema editor's atomic block is a savepoint in ours. The operations run without it, so that they find what they find in plain
+        Django: one atomic block, which is the transaction."""
+        connection = self._connection
+
+        def unnested(run: Callable[..., T]) -> Callable[..., T]:
+            def call(state: Any, editor: Any, *more: Any, **named: Any) -> T:
+                depth = len(connection.atomic_blocks)
+                editor.atomic.__exit__(None, None, None)
+                self._prelude = [] if depth == 2 else None  # deeper: the transaction is the caller's
+                try:
+                    return run(state, editor, *more, **named)
+                finally:
+                    for _ in range(depth - len(connection.atomic_blocks)):
+                        transaction.atomic(using=connection.alias, savepoint=False).__enter__()
+
+            return call
+
+        with _replaced(migration, "apply", unnested(migration.apply)), _replaced(migration, "unapply", unnested(migration.unapply)):
+            yield
+
+    def _statement(self, execute: Callable[..., T], sql: Any, params: Any, many: bool, context: Any) -> T:
+        def run() -> T:
+            return execute(sql, params, many, context)
+
+        if self._own:
+            return run()
+        if not self.marked and self._db.transaction_state() == IDLE:  # ended through the driver, past Django
+            self._mark_afterwards()
+        if self._db.vendor != "postgresql":
+            return run()
+        text = self._text(sql)
+        parts = () if is_plain_query(text) else statements(text)
+        if not self.marked:
+            self._keep_first_statement_first(text, params, parts)
+        if not self.marked and ending(parts):
+            return self._end_transaction(ending(parts), run)
+        return run() if self._locks is None or many else self._locks.run(text, parts, run)
+
+    def _text(self, sql: Any) -> str:
+        if hasattr(sql, "as_string"):  # composed with psycopg.sql
+            return str(sql.as_string(self._connection.connection))
+        return sql.decode(errors="replace") if isinstance(sql, bytes) else str(sql)
+
+    def _keep_first_statement_first(self, sql: str, params: Any, parts: Sequence[str]) -> None:
+        """SET TRANSACTION, and LOCK above READ COMMITTED, must precede the transaction's first query, and the fence was one. The migration
+        has changed nothing yet, so it continues in a new transaction."""
+        prelude = self._prelude
+        if prelude is None:
+            return
+        first = next((one for one in parts if sets_isolation(one) or one[:4].upper() != "SET "), None)
+        if parts and first is None:
+            prelude.append((sql, params))
+            return
+        self._prelude = None
+        if first and (sets_isolation(first) or (first[:5].upper() == "LOCK " and self._db.keeps_snapshot())):
+            self._end_transaction("COMMIT", self._commit)
+            with self._ours(), self._connection.cursor() as cursor:
+                for earlier in prelude:
+                    cursor.execute(*earlier)
+
+    def _commit(self) -> None:
+        with self._connection.wrap_database_errors:
+            self._connection.connection.commit()
+
+    def _end_transaction(self, how: str, end: Callable[[], T]) -> T:
+        if how == "COMMIT" and self._db.transaction_state() != ABORTED:
+            self._mark()
+            return end()
+        result = end()
+        self._mark_afterwards()
+        return result
+
+    def _mark_afterwards(self) -> None:
+        """The fence was released with the transaction."""
+        idle = self._db.transaction_state() == IDLE
+        with self._ours():
+            try:
+                self._held = self._target.enter(self._step, self._claim, self._footing, self._who)
+            except Busy:
+                raise Changed(f"another process took the fence when {self._step.id} ended its transaction") from None
+        self._mark()
+        if idle:
+            self._commit()
+
+    def _mark(self) -> None:
+        with self._ours():
+            why_not = self._db.why_no_step_lock()
+            if why_not:
+                self._warn(f"{self._step.id} ends its transaction, and continues unfenced: {why_not}")
+            else:
+                self._target.take_step_lock(STEP_LOCK_SECONDS)
+                self._locked = True
+            self._target.mark(self._step, self._claim, self._held, self._locked)
+        self.marked = True
+        if self._locks is not None:
+            self._locks.repeatable = False
+
+    @contextmanager
+    def _ours(self) -> Iterator[None]:
+        self._own = True
+        try:
+            yield
+        finally:
+            self._own = False
+
+
+@contextmanager
+def _replaced(owner: object, name: str, value: object) -> Iterator[None]:
+    """Overrides a method on one object."""
+    own = vars(owner)
+    before = own.get(name)
+    own[name] = value
+    try:
+        yield
+    finally:
+        if before is None:
+            del own[name]
+        else:
+            own[name] = before

@@ -1,0 +1,122 @@
+"""Which tables a PostgreSQL statement locks against the application, and when to ask for such a lock. Pure: no database, no clock.
+
+The counterpart of src/db/table_locks.h. It recognises statements by their first words; one that it misses still has a lock timeout.
+"""
+
+import re
+from dataclasses import dataclass
+from typing import Dict, Iterator, Optional, Sequence, Tuple
+
+SHARE, SHARE_ROW_EXCLUSIVE, EXCLUSIVE, ACCESS_EXCLUSIVE = "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"
+_WRITERS = ("RowExclusiveLock", "ShareUpdateExclusiveLock", "ShareRowExclusiveLock", "ExclusiveLock", "AccessExclusiveLock")
+CONFLICTS = {  # as pg_locks names them; weaker modes do not block the application
+    SHARE: _WRITERS,
+    SHARE_ROW_EXCLUSIVE: (*_WRITERS, "ShareLock"),
+    EXCLUSIVE: (*_WRITERS, "ShareLock", "RowShareLock"),
+    ACCESS_EXCLUSIVE: (*_WRITERS, "ShareLock", "RowShareLock", "AccessShareLock"),
+}
+
+_WORD = r'(?:(?:"[^"]+")+|[^\W\d][\w$]*)'
+_NAME = rf"{_WORD}(?:\.{_WORD})?"
+_NAMES = rf"{_NAME}(?: ?, ?{_NAME})*"
+_NOT_BLOCKING = (  # the only action of an ALTER TABLE
+    rf"VALIDATE CONSTRAINT {_WORD}|(?:RE)?SET \([^)]*\)|ALTER (?:COLUMN )?{_WORD} SET STATISTICS \S+|CLUSTER ON {_WORD}"
+    rf"|DETACH PARTITION {_NAME} (?:CONCURRENTLY|FINALIZE)|ATTACH PARTITION .*"
+)
+_BLOCKS_WRITES = rf"(?:ADD (?:CONSTRAINT {_WORD} )?FOREIGN KEY|(?:EN|DIS)ABLE (?:REPLICA |ALWAYS )?TRIGGER)\b"
+_SIMPLE = (
+    (rf"CREATE (?:UNIQUE )?INDEX (?!CONCURRENTLY )(?:IF NOT EXISTS )?(?:{_WORD} )?ON (?:ONLY )?({_NAME})", SHARE),
+    (rf"CREATE (?:OR REPLACE )?(?:CONSTRAINT )?TRIGGER {_WORD} .*? ON ({_NAME})", SHARE_ROW_EXCLUSIVE),
+    (rf"(?:DROP TRIGGER|(?:CREATE|ALTER|DROP) POLICY) (?:IF EXISTS )?{_WORD} ON ({_NAME})", ACCESS_EXCLUSIVE),
+    (rf"DROP (?:INDEX|VIEW|MATERIALIZED VIEW) (?!CONCURRENTLY )(?:IF EXISTS )?({_NAMES})", ACCESS_EXCLUSIVE),
+    (rf"(?:CREATE OR REPLACE VIEW|REFRESH MATERIALIZED VIEW) (?!CONCURRENTLY )({_NAME})", ACCESS_EXCLUSIVE),
+    (rf"(?:CREATE TABLE .*? PARTITION OF|ALTER TABLE .*? ATTACH PARTITION) ({_NAME})", ACCESS_EXCLUSIVE),
+)
+
+
+@dataclass(frozen=True)
+class TableLock:
+    table: str  # as SQL spells it; an index stands for its table
+    mode: str
+    partners: str = ""  # also locked: the tables at the other end of "all" foreign keys, or of those of a "constraint" or "column"
+    part: str = ""  # that constraint or column
+
+
+def table_locks(statements: Sequence[str]) -> Tuple[TableLock, ...]:
+    """`statements`: from :func:`syzygy_client.statements.statements`."""
+    return tuple(dict.fromkeys(lock for statement in statements for lock in _locks(statement)))
+
+
+def _locks(statement: str) -> Iterator[TableLock]:
+    for pattern, mode in _SIMPLE:
+        if found := re.match(pattern, statement, re.I):
+            yield from (TableLock(name, mode) for name in re.findall(_NAME, found[1]))
+    if found := re.match(rf"(?:DROP TABLE (?:IF EXISTS )?|TRUNCATE (?:TABLE )?(?:ONLY )?)({_NAMES})", statement, re.I):
+        yield from (TableLock(name, ACCESS_EXCLUSIVE, "all") for name in re.findall(_NAME, found[1]))
+    if found := re.match(rf"LOCK (?:TABLE )?(?:ONLY )?({_NAMES})(?: IN ([A-Z ]+) MODE)?", statement, re.I):
+        mode = (found[2] or ACCESS_EXCLUSIVE).upper()
+        yield from (TableLock(name, mode) for name in re.findall(_NAME, found[1]) if mode in CONFLICTS)
+    if found := re.match(rf"ALTER TABLE (?:IF EXISTS )?(?:ONLY )?({_NAME}) (.*)", statement, re.I):
+        yield from _altered(found[1], found[2])
+    if re.match(r"(?:ALTER|CREATE(?: UNLOGGED)?) TABLE ", statement, re.I):
+        yield from (TableLock(name, SHARE_ROW_EXCLUSIVE) for name in re.findall(rf" REFERENCES ({_NAME})", statement, re.I))
+
+
+def _altered(table: str, actions: str) -> Iterator[TableLock]:
+    if re.fullmatch(_NOT_BLOCKING, actions, re.I):
+        return
+    yield TableLock(table, SHARE_ROW_EXCLUSIVE if re.match(_BLOCKS_WRITES, actions, re.I) else ACCESS_EXCLUSIVE)
+    for partners, pattern in (
+        ("constraint", rf"DROP CONSTRAINT (?:IF EXISTS )?({_WORD})"),
+        ("column", rf"DROP (?!CONSTRAINT )(?:COLUMN )?(?:IF EXISTS )?({_WORD})"),
+        ("column", rf"ALTER (?:COLUMN )?({_WORD}) (?:SET DATA )?TYPE "),
+    ):
+        for word in re.findall(rf"(?:^|, ?){pattern}", actions, re.I):
+            yield TableLock(table, ACCESS_EXCLUSIVE, partners, word[1:-1].replace('""', '"') if word[0] == '"' else word.lower())
+
+
+class Approach:
+    """When to ask for a lock, and for how long. Times are milliseconds, and `now` never goes back. tests/lock_vectors.txt specifies it."""
+
+    FIRST_WAIT, SHORT_WAIT = 5, 20
+    SHORT_WAITS = 6  # refusals before longer waits are tried
+    BUSY_MAX = 2000  # of watching a table that is never free
+    QUICK_PAUSE, STEADY_PAUSE = 10, 100
+
+    def __init__(self, lock_timeout: int) -> None:
+        self._lock_timeout = lock_timeout
+        self._since: Dict[str, int] = {}  # by transaction: when it was first seen
+        self._busy_since: Optional[int] = None
+        self._looked = False
+        self._refusals = 0
+        self.in_vain = False  # a transaction has stayed for longer than the lock timeout
+
+    def look(self, now: int, holders: Sequence[str]) -> Optional[int]:
+        """How long to wait for the lock, given the transactions in the way. None: look again after :meth:`pause`."""
+        self._since = {holder: self._since.get(holder, now) for holder in holders}
+        longest = now - min(self._since.values(), default=now)
+        first, self._looked = not self._looked, True
+        self.in_vain = longest >= self._lock_timeout
+        if self.in_vain:
+            self._refusals, self._busy_since = 0, None
+            return None
+        if not holders or (longest == 0 and not first):  # transactions that have just begun will end as quickly
+            self._busy_since = None
+            return self._wait()
+        if self._busy_since is None:
+            self._busy_since = now
+        if now - self._busy_since < self.BUSY_MAX:
+            return None
+        # Short transactions overlap without a gap, so only a place in the queue gets the lock.
+        return max(self._wait(), min(self._lock_timeout, longest * 2))
+
+    def refused(self) -> None:
+        self._refusals += 1
+
+    def pause(self) -> int:
+        return self.STEADY_PAUSE if self.in_vain else self.QUICK_PAUSE
+
+    def _wait(self) -> int:
+        if self._refusals < self.SHORT_WAITS:
+            return min(self._lock_timeout, self.SHORT_WAIT, self.FIRST_WAIT << min(self._refusals, 4))
+        return min(self._lock_timeout, self.SHORT_WAIT << min(self._refusals - self.SHORT_WAITS + 1, 10))
