@@ -110,22 +110,31 @@ class ApplierTest(unittest.TestCase):
             self.ended(shop, self.alone(shop, SYZYGY_LOCK_PATIENCE="200ms"), 1)
             self.assertIn(f"timed out after 0.2 s waiting for a lock on shop_order, held by session {report.info.backend_pid}", shop.said())
 
-    def test_the_application_is_not_the_victim_of_a_deadlock(self) -> None:
-        shop = self.shop({"0002_fill": f'migrations.RunSQL("LOCK shop_crate"), {FILL}, {SIZE}'})
+    def deadlock(self, shop: Shop) -> str:
+        """The application holds shop_order and waits for shop_crate. The migration fails; returns its output."""
         with self.postgres.connect(shop.database) as gate, self.postgres.connect(shop.database) as application:
             gate.execute("SELECT pg_advisory_lock(1)")
             process = self.alone(shop, SHOP_SQL=GATE)
             self.at_gate(shop)
-            application.execute("BEGIN; SELECT FROM shop_order")
+            application.execute("SET deadlock_timeout = '1h'; BEGIN; SELECT FROM shop_order")
             application.pgconn.send_query(b"SELECT FROM shop_crate")
             wait_until("the application waits", lambda: shop.query("SELECT FROM pg_locks WHERE locktype = 'relation' AND NOT granted"))
             gate.execute("SELECT pg_advisory_unlock(1)")
             self.ended(shop, process, 1)
-            self.assertIn("Move the RunPython operation into a migration of its own", process.output())
             result = application.pgconn.get_result()
             self.assertEqual(result and result.error_message, b"")
             self.assertIsNone(application.pgconn.get_result())
         self.assertEqual(shop.fills(), 0)
+        return process.output()
+
+    def test_a_deadlock_fails_the_migration_with_advice(self) -> None:
+        shop = self.shop({"0002_fill": f'migrations.RunSQL("LOCK shop_crate"), {FILL}, {SIZE}'})
+        self.assertIn("Move the RunPython operation into a migration of its own", self.deadlock(shop))
+
+    def test_the_server_resolves_a_deadlock_on_a_lock_that_cannot_be_foreseen(self) -> None:
+        hidden = 'migrations.RunSQL("DO $$ BEGIN LOCK shop_order; END $$")'
+        shop = self.shop({"0002_fill": f'migrations.RunSQL("LOCK shop_crate"), {FILL}, {hidden}'})
+        self.assertIn("deadlock detected", self.deadlock(shop))
 
     def test_the_shorter_timeout_wins(self) -> None:
         settings = "current_setting('lock_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout')"

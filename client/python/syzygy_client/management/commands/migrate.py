@@ -7,6 +7,7 @@ import getpass
 import os
 import socket
 import sys
+import time
 from typing import Any, Dict, Mapping, Optional, Sequence, Tuple, Type
 
 import django
@@ -24,7 +25,7 @@ from syzygy_client import __version__, chain, rules
 from syzygy_client.compare import Claim, compare
 from syzygy_client.daemon import Daemon, Message, segment
 from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
-from syzygy_client.executor import WAITING, Lost, Planned, Run, idle, plan_of, planning, uses_transaction
+from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, idle, plan_of, planning, uses_transaction
 from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -42,6 +43,7 @@ else:
     _Base = type("_Base", (PreDeployOption, django_migrate.Command), {})
 
 LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options with which nothing is migrated
+WAIT_POLL_SECONDS = 1.0
 VOTE_MAX = 365 * 86400.0
 CHANGES_MAX = 10  # that a migrate without a quorum plans anew for, without getting nearer to its end
 
@@ -90,6 +92,14 @@ class Command(_Base):
         parser.add_argument(
             "--hold", default="0", help="Keep post-deploy steps back for so long after the last instance of an older release has ended [0]."
         )
+        parser.add_argument(
+            "--ignore-gate", action="store_true", help="Without a quorum: apply post-deploy migrations without asking the release gate."
+        )
+        parser.add_argument(
+            "--wait",
+            action="store_true",
+            help="Apply nothing; wait until another process has applied these migrations, for at most --quorum-timeout. Needs no daemon.",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         rounds = configured(os.environ)
@@ -99,18 +109,23 @@ class Command(_Base):
                 f'--quorum {quorum} needs a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
         about = voting(options)
-        if rounds is None and about:
+        if rounds is None and (about or options.get("wait")):
             raise ConfigurationError(
-                f'--vote and --hold need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
+                f'--vote, --hold and --wait need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
+        if (quorum > 1 or about) and (options.get("wait") or options.get("ignore_gate")):
+            raise ConfigurationError("--wait and --ignore-gate take no part in a round: remove them, or --quorum, --vote and --hold")
         # Django's test runner makes its databases by this command, too; and a test that has a backend for its quorum keeps it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
-        if rounds is None or in_test or any(options.get(name) for name in LOOKS_ONLY):
+        if rounds is None or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
             super().handle(*args, **options)
+        elif options.get("wait"):
+            _Waiter(self, options, rounds).wait()
         elif quorum > 1 or about:
             _Round(self, options, rounds, quorum).migrate()
         else:
-            _Alone(self, options, rounds).migrate()
+            alone = _Alone(self, options, rounds)
+            (_Round(self, options, rounds, 1) if alone.needs_gate() else alone).migrate()
 
 
 class _Migrate:
@@ -120,13 +135,14 @@ class _Migrate:
         self.command, self.options, self.rounds = command, options, rounds
         self.connection = connections[options["database"]]
         self.pre_deploy = options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
-        self.executor: Type[MigrationExecutor] = MigrationExecutor
+        self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
         if self.pre_deploy:
-            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor()
+            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor(self.executor)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
         self.disk: Dict[Name, Any] = {}
+        self.planned: DjangoPlan = []
         self.recorded: object = None
         self.unknown = UNKNOWN
         self.target = Target.of(self.connection, rounds.application, self.target_name, self.names, self.blocked)
@@ -146,7 +162,7 @@ class _Migrate:
         try:
             self.django(planning(self.executor), verbosity=0)
         except Planned as planned:
-            self.disk = planned.disk
+            self.disk, self.planned = planned.disk, planned.plan
             unstaged = PRE_DEPLOY if self.pre_deploy and not _STAGED else self.unknown
             plan = plan_of(planned.plan, self.pre_deploy, _STAGED, bool(self.options.get("fake")), unstaged)
             if plan and not self.pre_deploy and stage_config.enabled():
@@ -158,6 +174,8 @@ class _Migrate:
         return all(uses_transaction(self.connection, step.atomic) for step in steps)
 
     def applied(self) -> object:
+        if self.target is not None:
+            self.target.wake()
         return set(MigrationRecorder(self.connection).applied_migrations())
 
     def django(self, executor: Type[MigrationExecutor], **changes: Any) -> None:
@@ -191,10 +209,55 @@ class _Migrate:
         self.command.stderr.write(f"syzygy: warning: {text}")
 
 
+class _Waiter(_Migrate):
+    """For an init container: reads the database until nothing is pending, and writes nothing."""
+
+    def wait(self) -> None:
+        deadline = time.monotonic() + self.options["quorum_timeout"]
+        try:
+            with Interrupts(self.cancel):
+                while (plan := self.plan()) is not None:
+                    pending = ", ".join(step.id for step in plan.steps)
+                    self.say(f"waiting for {pending}")
+                    while self.applied() == self.recorded:
+                        if time.monotonic() >= deadline:
+                            raise RoundEnded(
+                                f"timed out after {self.options['quorum_timeout']} s waiting for {pending}. "
+                                "Check that the pipeline has run migrate for this release",
+                                rules.EXIT_NO_QUORUM,
+                            )
+                        time.sleep(WAIT_POLL_SECONDS)
+        except Interrupted as stopped:
+            sys.exit(128 + stopped.signal)
+        self.say("no migration is pending")
+
+
 class _Alone(_Migrate):
     """Without a quorum: nobody is waited for, and the fence still sees to it that nothing is applied twice."""
 
     told = ""
+
+    def needs_gate(self) -> bool:
+        """Could the plan break a release that still runs? Then it is applied as a round of one, which the gate can hold."""
+        asked = self.rounds.presence or self.options.get("release")
+        # Without our options, the caller is another command, such as django-tenants creating a schema.
+        if not asked or "ignore_gate" not in self.options or self.options["ignore_gate"] or self.options.get("fake") or self.pre_deploy:
+            return False
+        if self.target is None and self.connection.vendor == "sqlite":  # in memory: no other process uses it
+            return False
+        if self.plan() is None:
+            return False
+        stages = step_stages(self.connection, self.planned)
+        held = next((migration for (migration, _), stage in zip(self.planned, stages) if stage != PRE_DEPLOY), None)
+        if held is None:
+            return False
+        if self.target is None:
+            raise ConfigurationError(
+                f"{held} is not pre-deploy, and the release gate does not support {self.connection.vendor}. "
+                "When the old release has stopped, rerun this command with --ignore-gate"
+            )
+        self.say(f"{held} is not pre-deploy: asking the release gate (--ignore-gate skips it)")
+        return True
 
     def migrate(self) -> None:
         if self.target is None:
@@ -336,10 +399,6 @@ class _Round(_Migrate):
                 if self.session is not None:
                     with self.interrupts.hold():
                         self.session.close()
-
-    def applied(self) -> object:
-        self.database.wake()
-        return super().applied()
 
     def read_pending(self) -> Pending:
         plan = self.plan()

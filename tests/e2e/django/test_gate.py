@@ -1,0 +1,106 @@
+"""The release gate for `manage.py migrate` without a quorum, and the init container's `migrate --wait`, with syzygy_client alone.
+
+Run by ctest (e2e_django_gate) through in_venv.py. $SYZYGYD names the daemon.
+"""
+
+import os
+import signal
+import socket
+import sys
+import unittest
+
+from ..support.daemon import Daemon, get_json
+from ..support.postgres import Postgres
+from ..support.processes import Process, wait_until
+from .shop import INITIAL, PARTIES, STEPS, Shop
+
+SERVER = """
+import signal, sys
+from django.core.wsgi import get_wsgi_application
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+get_wsgi_application()
+while True:
+    signal.pause()
+"""
+
+
+class GateTest(unittest.TestCase):
+    daemon: Daemon
+    postgres: Postgres
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.postgres = Postgres()
+        cls.addClassCleanup(cls.postgres.close)
+        cls.daemon = Daemon()
+        cls.addClassCleanup(cls.daemon.close)
+
+    def setUp(self) -> None:
+        self.shop = Shop(self.daemon, self.postgres, {"0001_initial": INITIAL, "0002_size": STEPS["0003_size"]})
+        self.addCleanup(self.shop.close)
+        self.shop.apps = "syzygy_client"
+        refusing = self.enterContext(socket.socket())  # bound, but not listening
+        refusing.bind(("127.0.0.1", 0))
+        self.no_daemon = {"SYZYGY_URL": f"http://127.0.0.1:{refusing.getsockname()[1]}", "SYZYGY_CONNECT_TIMEOUT": "100ms"}
+
+    def start(self, *arguments: str, **environment: str) -> Process:
+        return self.shop.migrate(PARTIES[0], *arguments, quorum=0, **environment)
+
+    def migrate(self, code: int, *arguments: str, **environment: str) -> str:
+        process = self.start(*arguments, **environment)
+        self.assertEqual(process.wait(), code, self.shop.said())
+        return process.output()
+
+    def serve(self, release: str) -> Process:
+        shop = self.shop
+        environment = {
+            **shop.environment(PARTIES[0]),
+            "DJANGO_SETTINGS_MODULE": "settings",
+            "SYZYGY_PRESENCE": "true",
+            "SYZYGY_RELEASE": release,
+            "TMPDIR": shop.scratch.path,
+        }
+        shop.write("server.py", SERVER)
+        path = os.path.join(shop.scratch.path, "server.py")
+        server = Process([sys.executable, path], os.path.join(shop.scratch.path, f"{release}.log"), env=environment)
+        shop.processes.append(server)
+        wait_until("the target exists", lambda: get_json(f"{self.daemon.url}/v1/targets?prefix={shop.target}").get("targets"))
+        presences = f"{self.daemon.url}/v1/targets/{shop.target}/presences"
+        wait_until("it reports", lambda: any(one["release"] == release for one in get_json(presences).get("instances", [])))
+        return server
+
+    def test_a_drop_waits_for_the_old_release_and_an_added_column_does_not(self) -> None:
+        self.migrate(0, "shop", "0001")
+        old, _ = self.serve("v1"), self.serve("v2")
+        self.migrate(0, "--release", "v2")
+        self.shop.step("0003_less", STEPS["0004_less"], "0002_size")
+        self.assertIn("v1", self.migrate(86, "--release", "v2", "--quorum-timeout", "1"))
+        held = self.start(SYZYGY_PRESENCE="true", SYZYGY_RELEASE="v2")
+        self.shop.waits(held, "v1")
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
+        old.stop(signal.SIGTERM)
+        self.assertEqual(held.wait(), 0, held.output())
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size", "0003_less"])
+
+    def test_only_a_gated_plan_needs_the_daemon(self) -> None:
+        self.migrate(0, "--release", "v2", **self.no_daemon)
+        self.assertIn("--ignore-gate", self.migrate(69, "shop", "0001", "--release", "v2", **self.no_daemon))  # a revert drops the column
+        self.assertEqual(self.shop.recorded(), ["0001_initial", "0002_size"])
+        self.migrate(0, "shop", "0001", "--release", "v2", "--ignore-gate", **self.no_daemon)
+        self.migrate(0, "shop", "zero", **self.no_daemon)
+        self.assertEqual(self.shop.recorded(), [])
+
+    def test_an_init_container_waits_from_the_first_release_on(self) -> None:
+        pod = self.start("--pre-deploy", "--wait", **self.no_daemon)
+        self.shop.waits(pod, "waiting for shop.0001_initial, shop.0002_size")
+        self.assertEqual(self.shop.query("SELECT tablename FROM pg_tables WHERE schemaname IN ('public', 'syzygy')"), [])
+        self.migrate(0, "--pre-deploy")
+        self.assertEqual(pod.wait(), 0, pod.output())
+        self.shop.step("0003_less", STEPS["0004_less"], "0002_size")
+        self.migrate(0, "--pre-deploy", "--wait")
+        self.assertIn("waiting for shop.0003_less", self.migrate(81, "--wait", "--quorum-timeout", "0"))
+        self.migrate(1, "--pre-deploy", "--wait", SHOP_DATABASE="missing")
+
+
+if __name__ == "__main__":
+    unittest.main()
