@@ -1,4 +1,5 @@
-"""A Django project whose migrations run through django-pg-zero-downtime-migrations, with the settings that its README advises.
+"""A Django project whose migrations run through django-pg-zero-downtime-migrations, with the settings that its README advises,
+or through syzygy_client.
 
 Installed once into build/peers, from Python's index.
 """
@@ -23,6 +24,17 @@ ZERO_DOWNTIME_MIGRATIONS_FLEXIBLE_STATEMENT_TIMEOUT = True
 ZERO_DOWNTIME_MIGRATIONS_RAISE_FOR_UNSAFE = True
 """
 
+CLIENT_SETTINGS = """
+import sys
+sys.dont_write_bytecode = True
+sys.path.append({client!r})
+SECRET_KEY = "bench"
+INSTALLED_APPS = ["syzygy_client", "shop"]
+DATABASES = {{"default": {{"ENGINE": "django.db.backends.postgresql", "NAME": {name!r}, "HOST": {host!r}, "PORT": {port!r}, "USER": {user!r}}}}}
+SYZYGY = {{"target": {name!r}}}
+"""
+CLIENT = Path(__file__).resolve().parents[2] / "client" / "python"
+
 # The tables as the benchmark has made them.
 TABLES = """
 from django.db import migrations, models
@@ -40,7 +52,7 @@ CHANGE = """
 from django.db import migrations, models
 
 class Migration(migrations.Migration):
-    atomic = False
+    atomic = {atomic}
     dependencies = [("shop", "0001_tables")]
     operations = [{operation}]
 """
@@ -62,12 +74,12 @@ def installed(build: Path) -> Path:
     return python
 
 
-def project(root: Path, operation: str, **database: str) -> "list[str]":
+def project(root: Path, operation: str, with_client: bool, **database: str) -> "list[str]":
     """Writes it into that directory; the words behind Python's that migrate."""
     (root / "shop" / "migrations").mkdir(parents=True)
     for package in ("shop", "shop/migrations"):
         (root / package / "__init__.py").touch()
-    (root / "settings.py").write_text(SETTINGS.format(**database))
+    (root / "settings.py").write_text((CLIENT_SETTINGS if with_client else SETTINGS).format(client=str(CLIENT), **database))
     (root / "shop/migrations/0001_tables.py").write_text(TABLES)
-    (root / "shop/migrations/0002_change.py").write_text(CHANGE.format(operation=operation))
+    (root / "shop/migrations/0002_change.py").write_text(CHANGE.format(operation=operation, atomic=with_client))
     return ["-m", "django", "migrate", "shop", "--settings", "settings", "--pythonpath", str(root)]

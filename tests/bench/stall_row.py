@@ -47,6 +47,7 @@ STALLS = {
     "its backfill": (None, ""),
 }
 SPLIT = "ALTER TABLE orders ALTER COLUMN amount TYPE double precision;\n"
+CLIENT = "Syzygy's Django client"  # measured for "a column": for the others, Django's own backend writes the blocking forms
 STALL_TABLES = """
 create table customers (id bigint primary key, name text);
 insert into customers select n, 'customer ' || n from generate_series(1, 10000) n;
@@ -105,13 +106,14 @@ def stall(bench: Bench) -> None:
         def in_transaction(file: Path) -> bool:
             return not re.search("CONCURRENTLY|no-transaction", file.read_text())
 
-        def run_django(database: str, directory: Path, operation: str) -> list[str | Path]:
+        def run_django(database: str, directory: Path, operation: str, with_client: bool = False) -> list[str | Path]:
             at = urllib.parse.urlsplit(url(database))
             return [
                 django_peer.installed(Path(__file__).resolve().parents[2] / "build"),
                 *django_peer.project(
                     directory / "project",
                     operation,
+                    with_client,
                     name=database,
                     host=at.hostname or "",
                     port=str(at.port or ""),
@@ -157,10 +159,11 @@ def stall(bench: Bench) -> None:
                 *("--party", "eu"),
                 *("--quorum", "1"),
             ],
+            CLIENT: lambda database, files, what: run_django(database, files[0].parent, stalls[what][1], with_client=True),
         }
 
         def is_measured(tool: str, what: str, beside: str) -> bool:
-            if (tool == "nobody") != (what == "nothing"):
+            if (tool == "nobody") != (what == "nothing") or (tool == CLIENT and what != "a column"):
                 return False
             if (tool.startswith("django") and not stalls[what][1]) or (tool == "pgroll" and what not in pgroll_peer.OPERATIONS):
                 return False
@@ -211,7 +214,7 @@ def stall(bench: Bench) -> None:
                     try:
                         seen = results[f"{what}{beside}: {tool}"] = once(number, tool, what, report)
                     except Failed as why:
-                        if tool == "**Syzygy**":
+                        if tool in ("**Syzygy**", CLIENT):
                             raise
                         bench.line(f"{what}{beside}: {tool}", "fails", str(why).strip().splitlines()[-1][:80])
                         continue
@@ -219,15 +222,16 @@ def stall(bench: Bench) -> None:
                     share = sum(wait > 50 * MS for wait in seen["waits"]) / len(seen["waits"])
                     alone = longest if tool == "nobody" else alone
                     more[what, tool] = max(0, longest - alone)
-                    ours = tool == "**Syzygy**"
+                    ours = tool in ("**Syzygy**", CLIENT)
+                    limit = alone + 20 * MS + (more.get((what, "**Syzygy**"), 0) if tool == CLIENT else 0)
                     after = f"; stands {ms(seen['behind'])} after it" if ours and report and seen["behind"] > 0 else ""
                     beyond = "" if tool == "nobody" else f", {ms(longest - alone)} more than without" if longest > alone else ""
                     bench.line(
                         f"no migration{beside}" if tool == "nobody" else f"{what}{beside}: {tool}",
                         f"longest wait {ms(longest)}{beyond}",
                         f"{share:.1%} over 50 ms; took {seen['took'] / 1e9:.1f} s{after}",
-                        f"≤ {ms(alone + 20 * MS)}" if ours else "",
-                        longest <= alone + 20 * MS if ours else None,
+                        f"≤ {ms(limit)}" if ours else "",
+                        longest <= limit if ours else None,
                     )
         if ("a column", "psql") not in more or ("a column", "**Syzygy**") not in more:
             return
