@@ -218,6 +218,11 @@ class StepGuard:
             self._own = False
 
 
+def is_guarded(connection: Any) -> bool:
+    """Is a migration running on this connection? What it calls is part of it."""
+    return any(isinstance(getattr(wrapper, "__self__", None), StepGuard) for wrapper in connection.execute_wrappers)
+
+
 @contextmanager
 def _replaced(owner: object, name: str, value: object) -> Iterator[None]:
     """Overrides a method on one object."""

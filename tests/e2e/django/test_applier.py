@@ -214,6 +214,12 @@ class ApplierTest(unittest.TestCase):
                 shop, ended = self.post_migrate(f"os.kill(os.getpid(), {number.value}); time.sleep(600)")
                 self.assertEqual((ended, shop.fills()), (codes, 1), shop.said())
 
+    def test_a_successor_whose_post_migrate_fails_reports_no_success(self) -> None:
+        shop = self.shop({}, applied="")
+        shop.write("shop/models.py", HANDLER.replace("INSERT INTO shop_order", "INSERT INTO missing"))
+        ended = sorted(process.wait() for process in shop.together(SHOP_HANDLER="os.kill(os.getpid(), 9)").values())
+        self.assertEqual(ended, [-9, 1, 1], shop.said())
+
     def test_a_failed_post_migrate_fails_every_party(self) -> None:
         shop, ended = self.post_migrate("1 / 0")
         self.assertEqual(ended, [1, 80], shop.said())

@@ -56,6 +56,10 @@ LABEL = 'migrations.AddField("Order", "label", models.TextField(null=True))'
 INDEX = 'migrations.AddIndex("Order", models.Index(fields=["weight"], name="by_weight"))'
 NOT_NULL = 'migrations.AlterField("Order", "weight", models.IntegerField())'
 SECOND_ALIAS = 'DATABASES["direct"] = dict(DATABASES["default"])\n'
+SERIALIZABLE = """
+from django.db.backends.postgresql.psycopg_any import IsolationLevel
+DATABASES["default"]["OPTIONS"] = {"isolation_level": IsolationLevel.SERIALIZABLE}
+"""
 ZERO_DOWNTIME = 'DATABASES["default"]["ENGINE"] = "django_zero_downtime_migrations.backends.postgres"\n'
 TENANTS = """
 DATABASES["default"]["ENGINE"] = "django_tenants.postgresql_backend"
@@ -71,11 +75,13 @@ class Customer(models.Model):
     schema_name = models.TextField()
 """
 CUSTOMERS = """
+from django.core.management import call_command
 from django.db import migrations, models
 class Migration(migrations.Migration):
     operations = [
         migrations.CreateModel("Customer", [("id", models.BigAutoField(primary_key=True)), ("schema_name", models.TextField())]),
         migrations.RunSQL("CREATE SCHEMA a; CREATE SCHEMA b; INSERT INTO customers_customer (schema_name) VALUES ('a'), ('b')"),
+        migrations.RunPython(lambda *_: call_command("migrate_schemas", schema_name="a")),  # as saving a new tenant does
     ]
 """
 TRIGGER = """
@@ -188,9 +194,21 @@ class OracleTest(unittest.TestCase):
         self.compare({"0002_add!": f"{python('add', 'describe', 'gate')}, {LABEL}, {python('describe')}"}, self.contended())
 
     def test_the_configured_isolation_level_is_kept(self) -> None:
-        settings = 'import psycopg\nDATABASES["default"]["OPTIONS"] = {"isolation_level": psycopg.IsolationLevel.SERIALIZABLE}\n'
-        result = self.compare({"0002_look": f"{LABEL}, {python('describe')}"}, self.in_a_round, settings)
+        result = self.compare({"0002_look": f"{LABEL}, {python('describe')}"}, self.in_a_round, SERIALIZABLE)
         self.assertEqual(result.calls, ["(True, [], 'serializable', '0')", "committed"])
+
+    def test_a_lock_before_the_first_query_sees_the_writes_that_it_waited_for(self) -> None:
+        def run(shop: Shop) -> int:
+            self.assertEqual(self.migrate(shop, "shop", "0001").wait(), 0, shop.said())
+            with self.postgres.connect(shop.database) as writer:
+                writer.execute("BEGIN; INSERT INTO shop_order (weight) VALUES (7)")
+                process = self.migrate(shop)
+                wait_until("it waits", lambda: shop.query("SELECT FROM pg_locks WHERE NOT granted") or not process.running())
+                writer.execute("COMMIT")
+            return process.wait()
+
+        lock = 'migrations.RunPython(lambda _, editor: editor.execute("LOCK shop_order"))'
+        self.assertIn("2\t107\n", self.compare({"0002_add": f"{lock}, {python('add')}"}, run, SERIALIZABLE).dump)
 
     def test_a_migration_sets_its_isolation_level(self) -> None:
         sql = 'migrations.RunSQL("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; UPDATE shop_order SET weight = weight + 1")'

@@ -33,6 +33,7 @@ from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.planning import PreDeployOption, pre_deploy_executor, step_stages
+from syzygy_client.step_guard import is_guarded
 
 _STAGED = apps.is_installed("syzygy")
 if _STAGED:
@@ -117,7 +118,8 @@ class Command(_Base):
             raise ConfigurationError("--wait and --ignore-gate take no part in a round: remove them, or --quorum, --vote and --hold")
         # Django's test runner makes its databases by this command, too; and a test that has a backend for its quorum keeps it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
-        if rounds is None or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
+        nested = is_guarded(connections[options["database"]])
+        if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
             super().handle(*args, **options)
         elif options.get("wait"):
             _Waiter(self, options, rounds).wait()
@@ -181,7 +183,12 @@ class _Migrate:
     def django(self, executor: Type[MigrationExecutor], **changes: Any) -> None:
         """Django's own command, with this executor: django-syzygy puts its own in the same place."""
         before = django_migrate.MigrationExecutor
-        django_migrate.MigrationExecutor = executor
+
+        def once(*args: Any, **named: Any) -> MigrationExecutor:
+            django_migrate.MigrationExecutor = before  # a migration or a signal handler may run migrate itself
+            return executor(*args, **named)
+
+        django_migrate.MigrationExecutor = once
         try:
             django_migrate.Command.handle(self.command, **{**self.options, **changes})
         finally:
