@@ -2,7 +2,7 @@
 
 import os
 from importlib import import_module
-from typing import Any, List
+from typing import Any, List, Optional
 
 from django.apps import apps
 from django.conf import settings
@@ -67,7 +67,8 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
     found = []
     migrate = _hidden("migrate")
     chained = migrate[0] if migrate and migrate[0] not in _BUILT_ON else None
-    if chained and hasattr(settings, ROUNDS) and not issubclass(command_class(chained, "migrate"), django_migrate.Command):
+    configured = hasattr(settings, ROUNDS) or os.environ.get("SYZYGY_TARGET")
+    if chained and configured and not issubclass(command_class(chained, "migrate"), django_migrate.Command):
         found.append(
             checks.Warning(
                 f'migrate is the command of "{chained}", which does not extend Django\'s: it has no quorum and no release gate.',
@@ -90,6 +91,6 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
     return found
 
 
-def _is_included(app: str, name: str, chained: "str | None") -> bool:
+def _is_included(app: str, name: str, chained: Optional[str]) -> bool:
     running = [APP, chained] if name == "migrate" and chained else [APP]
     return any(issubclass(command_class(one, name), command_class(app, name)) for one in running)

@@ -246,7 +246,7 @@ class OracleTest(unittest.TestCase):
             if shop.apps:
                 refused = shop.migrate(PARTIES[0])
                 self.assertEqual(refused.wait(), 2, refused.output())
-                self.assertIn("django_tenants", refused.output())
+                self.assertRegex(refused.output(), "(?s)syzygy_client.W003.*the migrate command of django_tenants")
             return self.migrate(shop).wait()
 
         fenced = 'if os.environ["SHOP_APPS"]:\n    TENANT_BASE_MIGRATE_COMMAND = "syzygy_client.management.commands.migrate.Command"\n'
@@ -274,8 +274,10 @@ class OracleTest(unittest.TestCase):
     def test_the_migrate_command_of_another_app_runs(self) -> None:
         def run(shop: Shop) -> int:
             shop.write("shop/management/commands/migrate.py", OWN_COMMAND)
+            shop.write("shop/management/commands/makemigrations.py", OWN_COMMAND.replace("migrate", "makemigrations"))
             code = shop.migrate(PARTIES[0], "--branch", "north", *(["--vote"] if shop.apps else []), quorum=0).wait()
             self.assertEqual("elected" in shop.said(), bool(shop.apps))
+            self.assertEqual(re.findall(r'W004\) The (\w+) command of "shop"', shop.said()), ["makemigrations"] if shop.apps else [])
             return code
 
         self.assertEqual(self.compare({"0002_add": python("add")}, run).calls, ["before north", "add", "after"])
