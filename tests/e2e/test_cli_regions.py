@@ -109,6 +109,7 @@ class WaitTest(CliTest):
         self.assertEqual(steps("Planned operations:\n  No planned migration operations.\n").code, 0)
         self.assertEqual(steps("[X]  0001\n[ ]  0002\n").code, 0)
         self.assertEqual(steps("Planned operations:\n0003\n    Raw SQL\n").code, 81)
+        self.assertEqual(steps("").code, 2, "Django has failed before it printed a plan")
         self.assertEqual(steps("Traceback (most recent call last):\n").code, 2)
 
     def test_what_another_tool_ran(self) -> None:

@@ -355,6 +355,11 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (!args.steps_file.empty()) {
     const auto text = text_of(args.steps_file);
     if (!text) return fail(context, text.error());
+    if (text->find_first_not_of(" \t\r\n") == std::string::npos) {
+      return fail(
+          context, kExitUsage,
+          "--steps-file is empty, so the command that writes it has probably failed. Check that command's errors.");
+    }
     auto steps = steps_in(*text);
     if (!steps) return fail(context, steps.error());
     if (steps->empty()) {
