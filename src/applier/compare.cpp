@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "applier/repeat.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -66,10 +68,10 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
     if (!stands) {
       // Whoever began it: a round that the store has lost may have died in the middle.
       if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
-      // A mark with words has ended, in an error or by an operator's word. This round continues only if the mark says
-      // where: starting over could repeat committed statements.
+      // A mark with words has ended, in an error or by an operator's word. This round continues only after a stop:
+      // a failed statement would fail again, and starting over could repeat committed ones.
       const BegunStep* mark = begun(snapshot, step.id);
-      if (mark != nullptr && mark->round == round && !step.atomic && mark->reached.empty()) suffix = false;
+      if (mark != nullptr && mark->round == round && !step.atomic && mark->ended != kResumable) suffix = false;
       if (!first_left) first_left = i;
       left.push_back(step.id);
       continue;

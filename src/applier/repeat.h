@@ -10,6 +10,9 @@
 
 namespace syzygy::migration {
 
+// BegunStep::ended of a step that was stopped on request at a known statement. It is stored, so it must not change.
+inline constexpr std::string_view kResumable = "stopped on request; it can be resumed";
+
 // BEGIN, COMMIT and their like, as the first words say it.
 enum class Bracket : std::uint8_t { kNone, kOpens, kCloses };
 Bracket bracket_of(std::string_view statement);

@@ -79,8 +79,9 @@ Result<std::unique_ptr<RedisRoute>> RedisRoute::make(RedisUrl url) {
   for (const RedisLogin* login : {&url.login, &url.sentinel_login}) {
     if (auto read = current_login(*login); !read) return std::unexpected(std::move(read.error()));
   }
-  if (auto tls = RedisTls::make(url); !tls) return std::unexpected(std::move(tls.error()));
-  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url)));
+  auto tls = RedisTls::make(url);
+  if (!tls) return std::unexpected(std::move(tls.error()));
+  return std::unique_ptr<RedisRoute>(new RedisRoute(std::move(url), *std::move(tls)));
 }
 
 RedisServer RedisRoute::server() const {
@@ -96,7 +97,9 @@ std::string RedisRoute::where() const {
 // ---- connections ----
 
 Result<std::unique_ptr<RedisConnection>> RedisRoute::open(const RedisEndpoint& endpoint, RedisDeadline deadline) {
-  auto tls = RedisTls::make(url_);
+  // Loading the system's authorities is slow enough to use up a short timeout.
+  const bool has_files = !url_.ca_file.empty() || !url_.cert_file.empty();
+  auto tls = has_files ? RedisTls::make(url_) : Result<std::shared_ptr<RedisTls>>(tls_);
   if (!tls) return as_outage(tls.error());
   auto connection = std::make_unique<RedisConnection>(endpoint, *std::move(tls), url_.tls_name);
   if (auto connected = connection->connect(deadline); !connected) return std::unexpected(std::move(connected.error()));

@@ -53,7 +53,7 @@ class RedisRoute {
  private:
   using Connected = Result<std::unique_ptr<RedisConnection>>;
 
-  explicit RedisRoute(RedisUrl url) : url_(std::move(url)) {}
+  RedisRoute(RedisUrl url, std::shared_ptr<RedisTls> tls) : url_(std::move(url)), tls_(std::move(tls)) {}
 
   Connected take(RedisDeadline deadline);
   void put_back(std::unique_ptr<RedisConnection> connection);
@@ -70,6 +70,7 @@ class RedisRoute {
   void learn_nodes(const redisReply& slots, const RedisEndpoint& asked);
 
   const RedisUrl url_;
+  const std::shared_ptr<RedisTls> tls_;  // used if the URL names no certificate file
   const std::string handle_ = mint_commit();
 
   mutable std::mutex mutex_;  // guards what follows; never held while the network is used

@@ -149,9 +149,7 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
   }
   if (!snapshot) return std::unexpected(snapshot.error());
   if (const auto missing = migration::first_missing(plan, *snapshot)) {
-    context.narrator.say(
-        "step " + missing->value +
-        " of this round is still pending, so the round ends as failed; rerun the pipeline to apply it");
+    context.narrator.say("step " + missing->value + " of this round is still pending, so the round ends as failed");
     finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
   return {};
@@ -281,7 +279,7 @@ int run_command(const Context& context, const ResolveArgs& args) {
   }
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());
-  if (args.verdict == "failed" && !finish.has_found()) {
+  if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
     context.narrator.say(
         "each party of the round is told once that it failed; its run after that applies what is pending");
   }

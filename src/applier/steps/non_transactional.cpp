@@ -225,7 +225,9 @@ ApplyResult GuardedTarget::record_failed(const Context& context, Guard guard, co
   const Body mark = [&](const RunOptions&) {
     auto done = db_->reset_session();
     if (done && untouched) return ledger_.forget_begun(step.step.id);
-    if (done) done = ledger_.write_begun_ended(step.step.id, error.words);
+    if (done)
+      done = ledger_.write_begun_ended(step.step.id,
+                                       resumable && !reached.empty() ? kResumable : std::string_view(error.words));
     return done ? ledger_.write_reached(context.run, step.step.id, reached) : done;
   };
   // If this fails, the mark also stays, and the next applier reports an unknown outcome.

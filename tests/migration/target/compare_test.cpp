@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "applier/repeat.h"
+
 #include <functional>
 
 namespace syzygy::migration {
@@ -121,9 +123,7 @@ std::vector<Case> cases() {
        with_begun(holding({"1", "3"}), "2", kRound), ran(true, true)},
       {"begun and finished", "left from 2", outside, holding({"1", "2"}), ran(true, true)},
       {"begun and stopped at a recorded statement", "left from 1", outside,
-       changed(with_begun(holding({"1"}), "2", kRound, "ERROR: canceling statement"),
-               [](Snapshot& s) { s.begun.front().reached = "statements 0 e3b0"; }),
-       ran(true, true)},
+       with_begun(holding({"1"}), "2", kRound, std::string(kResumable)), ran(true, true)},
       {"begun and failed", "other 1", outside, with_begun(holding({"1"}), "2", kRound, "ERROR: no"), ran(true, true)},
 
       {"a hole", "other 1 3", three, holding({"1", "3"}), ran(true, true)},
