@@ -20,6 +20,7 @@ foreach(module stage_inference stage_split stage_oracle stages)
   set_tests_properties(e2e_django_${module} PROPERTIES LABELS "python;server;e2e;django")
 endforeach()
 set_tests_properties(e2e_django_package e2e_django_rounds e2e_django_migrate e2e_django_presence e2e_django_contract e2e_django_tls e2e_django_lint PROPERTIES LABELS "python;server;e2e;django")
+set_tests_properties(e2e_django_rounds PROPERTIES TIMEOUT 900)  # nine minutes beside five other tests on two cores
 e2e_python(e2e_django_oracle tests.e2e.django.test_oracle SYZYGYD=$<TARGET_FILE:syzygyd>)
 e2e_python(e2e_django_applier tests.e2e.django.test_applier SYZYGYD=$<TARGET_FILE:syzygyd>)
 e2e_python(e2e_django_gate tests.e2e.django.test_gate SYZYGYD=$<TARGET_FILE:syzygyd>)

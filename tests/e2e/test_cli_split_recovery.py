@@ -12,7 +12,7 @@ UPDATE_VIOLATING_ROW = "UPDATE items SET code = 'x' WHERE id = 3"
 PAUSE_VALIDATION = """
 CREATE FUNCTION pause() RETURNS event_trigger LANGUAGE plpgsql AS $$
 BEGIN
-  IF current_query() LIKE 'ALTER TABLE % VALIDATE %' THEN PERFORM pg_advisory_xact_lock_shared(24); END IF;
+  IF current_query() LIKE '%ALTER TABLE % VALIDATE %' THEN PERFORM pg_advisory_xact_lock_shared(24); END IF;
 END $$;
 CREATE EVENT TRIGGER pause ON ddl_command_start EXECUTE FUNCTION pause();
 SELECT pg_advisory_lock(24);
