@@ -101,7 +101,8 @@ class Visibility {
   virtual ~Visibility() = default;
 
   // A query for one row: `schema`, in which unqualified objects are created; `default_of`, the role whose default
-  // search path selected it, or '' if the connection chose the path; and `path`, an array of the schemas on it.
+  // search path selected it, or '' if the connection chose the path; `path`, an array of the schemas on it; and
+  // `occupied`, whether `schema` has any table.
   [[nodiscard]] virtual std::string working_schema() const = 0;
   virtual Sql<bool> has_schema(const std::string& name) = 0;
   // Creates the schemas that the project's settings name, in the caller's transaction.

@@ -202,9 +202,10 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
     }
     queries.push_back({ledger_sql(db_, "outcome"), {application_, round.value}});
     if (const Visibility* visibility = db_.visibility()) {
-      queries.push_back({"select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path) from (" +
-                             last_schema_sql() + ") a, (" + visibility->working_schema() + ") w",
-                         {application_}});
+      queries.push_back(
+          {"select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path), w.occupied from (" +
+               last_schema_sql() + ") a, (" + visibility->working_schema() + ") w",
+           {application_}});
     }
   }
   auto all = db_.query_all(queries);
@@ -236,13 +237,16 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
 }
 
 // A schema counts as moved, not as another one, if it was renamed or if the role's default search path was changed.
+// An empty schema that hides the recorded one is always another: it lacks what the history says is applied.
 Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
   if (rows.empty()) return std::nullopt;
   const Row& row = rows.front();
-  const OtherSchema other{row[0], row[2], row[3].empty() && !truth(row[4])};
-  if (other.recorded == other.current) return std::nullopt;
-  if (other.current.empty()) return other;
-  if (!row[1].empty() && row[1] == row[3]) return std::nullopt;
+  const bool same_default = !row[1].empty() && row[1] == row[3];
+  const bool on_path = truth(row[4]);
+  const bool occupied = truth(row[5]);
+  const OtherSchema other{row[0], row[2], row[3].empty() && !on_path};
+  if (other.recorded == other.current || (same_default && (on_path || occupied))) return std::nullopt;
+  if (!occupied) return other;
   const auto exists = db_.visibility()->has_schema(other.recorded);
   if (!exists) return std::unexpected(exists.error());
   return *exists ? std::optional(other) : std::nullopt;

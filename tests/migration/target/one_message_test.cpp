@@ -154,6 +154,8 @@ TEST_F(OneMessage, TheHistoryBelongsToOneSchemaUnlessThatWasMoved) {
   EXPECT_TRUE(other("?search_path=mistyped"));
 
   value("alter database " + database_ + " set search_path = tenant");
+  EXPECT_TRUE(other("")) << "it is empty";
+  value("create table tenant.moved (id int)");
   EXPECT_FALSE(other(""));
 
   TargetOptions named = quick();
