@@ -168,14 +168,14 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
 
   bool all = backfill.filled == Filled::kByTrigger;
   for (int searches = 0; !all && searches < kSearchesMax; ++searches) {
-    const std::string rest = fill_remaining(backfill, kRowsMoved);
+    const auto rest = [&](int) { return fill_remaining(backfill, kRowsMoved); };
     const auto count = [&]() -> Sql<void> {
       auto filled = rows_filled(*db_);
       if (!filled) return std::unexpected(filled.error());
       all = *filled == 0;
       return {};
     };
-    if (auto stopped = batch([&](int) { return rest; }, options_.lock_timeout, count)) return std::move(*stopped);
+    if (auto stopped = batch(rest, options_.lock_timeout, count)) return std::move(*stopped);
   }
   if (!all) {  // what is set is no value that ends the search: then as the file says it
     const auto whole = [&](int) { return fills + backfill.where; };
