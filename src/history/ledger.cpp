@@ -244,7 +244,7 @@ Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
   const bool same_default = !row[1].empty() && row[1] == row[3];
   const bool on_path = truth(row[4]);
   const bool occupied = truth(row[5]);
-  const OtherSchema other{row[0], row[2], row[3].empty() && !on_path};
+  OtherSchema other{row[0], row[2], row[3].empty() && !on_path};
   if (other.recorded == other.current || (same_default && (on_path || occupied))) return std::nullopt;
   if (!occupied) return other;
   const auto exists = db_.visibility()->has_schema(other.recorded);
