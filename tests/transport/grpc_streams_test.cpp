@@ -187,7 +187,11 @@ class Watcher final : public grpc::ClientReadReactor<v1::WatchTargetResponse> {
   }
   void OnReadDone(bool ok) override {
     if (!ok) return;
-    (seen_++ == 0 ? ready_ : released_)++;
+    if (seen_++ == 0) ready_++;
+    // Only the pin counts: a daemon that has stalled can also commit a grace period.
+    for (const v1::Event& event : update_.events()) {
+      if (event.kind() == v1::EVENT_KIND_PIN_SET) released_++;
+    }
     StartRead(&update_);
   }
   void OnDone(const grpc::Status& status) override {
