@@ -188,7 +188,7 @@ class Watcher final : public grpc::ClientReadReactor<v1::WatchTargetResponse> {
   void OnReadDone(bool ok) override {
     if (!ok) return;
     if (seen_++ == 0) ready_++;
-    // Only the pin counts: a daemon that has stalled can also commit a grace period.
+    // Counts events, not updates: the daemon may commit something else while the streams open.
     for (const v1::Event& event : update_.events()) {
       if (event.kind() == v1::EVENT_KIND_PIN_SET) released_++;
     }
