@@ -248,12 +248,13 @@ TEST_F(SessionTest, GoneInTheMiddleItComesBackAndResumes) {
   EXPECT_TRUE(lost.member);
   const auto seen = session.view()->revision();
   const auto watches = daemon.watches.size();
-  daemon.move([](auto& t) { end(t, v1::ROUND_STATE_SUCCEEDED); });
   daemon.start();
+  // A renewal can also deliver the outcome, which would end the session before it watches again.
+  ASSERT_TRUE(daemon.eventually([&] { return daemon.watches.size() > watches; }));
+  daemon.move([](auto& t) { end(t, v1::ROUND_STATE_SUCCEEDED); });
   EXPECT_EQ(await<Finished>(session).ending, Ending::kApplied);
   EXPECT_EQ(daemon.count(daemon.joins), 1u);
   const auto all_watches = daemon.all(daemon.watches);
-  ASSERT_GT(all_watches.size(), watches);
   EXPECT_EQ(all_watches[watches].epoch(), "e1");
   EXPECT_EQ(all_watches[watches].revision(), seen);
 }
