@@ -42,7 +42,9 @@ Sql<void> GuardedTarget::one_attempt(const Context& context, const Transaction& 
   done = db_->commit_unflushed(waits);
   step_.commit_took = since(began);
   if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kCommit};
-  if (done && transaction.flushes) done = db_->flush(run_options(context, "COMMIT", GivesWay::kNever), step_.proof);
+  if (done && transaction.flushes) {
+    done = db_->flush(run_options(context, "COMMIT", GivesWay::kNever), step_.proof ? step_.proof : step_.same_server);
+  }
   if (done) SYZYGY_KILL_POINT(transaction.points.after);
   return done;
 }

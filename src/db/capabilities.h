@@ -76,7 +76,7 @@ class Recovery {
   virtual Sql<std::optional<Blocker>> index_builder(const Meaning& meaning) = 0;
   // Drops the INVALID indexes that a failed run of the statement left, and returns their names.
   virtual Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning& meaning) = 0;
-  // A condition that holds until the server is restarted or replaced.
+  // A condition that holds until the server is restarted, recovers from a crash, or is replaced.
   virtual Sql<Query> same_server() = 0;
 };
 

@@ -6,11 +6,12 @@ Faults are in fault_oracle/.
 import itertools
 import os
 import random
+import signal
 import subprocess
 import threading
 import unittest
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +25,7 @@ from .support.relay import Chunk, Relay
 from .support.replication import Image, Server, Standby
 from .support.site import Ended, Site, syzygy
 
-FAILED = 80
+FAILED, OUTCOME_UNKNOWN = 80, 84
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY);\n"
 ADD_NOTE = "ALTER TABLE items ADD COLUMN note text;\n"
 RELEASE = "98a4f1a"
@@ -389,6 +390,45 @@ class StandbyTest(ApplierTest):
         ended = syzygy("doctor", "--target", self.site.target, "--daemon", daemon.grpc, "--database", self.url())
         self.assertIn(Standby.NAME, ended.out)
         self.assertIn("warehouse_feed", ended.out)
+
+
+class BackendCrashTest(ApplierTest):
+    """The postmaster recovers without restarting, and a pooler keeps its clients connected meanwhile."""
+
+    def start_server(self) -> Server:
+        return self.enterContext(closing(Server(image.data, "synchronous_commit = off", "wal_writer_delay = 10s")))
+
+    def crash_a_backend(self) -> None:
+        checkpointer = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+        before = self.column(checkpointer)
+        with self.connect() as connection:
+            os.kill(connection.info.backend_pid, signal.SIGKILL)
+
+            def recovered() -> bool:
+                with suppress(psycopg.OperationalError):
+                    return self.column(checkpointer) != before
+                return False
+
+            wait_until("the server has recovered", recovered)
+
+    def test_a_lost_statement_is_not_recorded_as_applied(self) -> None:
+        self.migrate(m0001_items=ITEMS)
+        sent, crashed = threading.Event(), threading.Event()
+
+        def crash_after_the_insert(chunk: Chunk) -> None:
+            if chunk.is_request and b"INSERT INTO items" in chunk.data:
+                sent.set()
+            elif chunk.ends_reply and sent.is_set() and not crashed.is_set():
+                crashed.set()
+                self.crash_a_backend()
+
+        relay = self.enterContext(closing(Relay(self.routes()["pooled"], observer=crash_after_the_insert)))
+        self.site.write(m0002_row="-- syzygy:no-transaction\nINSERT INTO items VALUES (1);\n")
+        ended = self.try_migrate(url=self.url(relay.port))
+        self.assertTrue(crashed.is_set(), ended.err)
+        # The insert is almost always lost. The applier cannot know whether it was, so it must not report success in either case.
+        self.assertEqual(ended.code, OUTCOME_UNKNOWN, ended.err)
+        self.assertEqual(self.column("SELECT step FROM syzygy.history"), ["0001"])
 
 
 class ReleasedClientTest(ApplierTest):

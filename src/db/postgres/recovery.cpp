@@ -41,8 +41,12 @@ std::optional<std::uint64_t> PostgresRecovery::transactions_begun() {
   return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
 }
 
+// After the crash of one backend, the postmaster recovers without restarting, and a pooler keeps its clients connected.
+// Unflushed commits are lost all the same. The recovery shows in the statistics, which it resets.
 Sql<Query> PostgresRecovery::same_server() {
-  const std::string started = db_.millis("pg_catalog.pg_postmaster_start_time()");
+  const std::string started = db_.millis(
+      db_.pooled() ? "greatest(pg_catalog.pg_postmaster_start_time(), (pg_catalog.pg_stat_get_archiver()).stats_reset)"
+                   : "pg_catalog.pg_postmaster_start_time()");
   auto rows = db_.query("select " + started);
   if (!rows) return std::unexpected(rows.error());
   return Query{started + " = $1", {rows->front()[0]}};
