@@ -6,13 +6,14 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 set(SYZYGY_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=: address,undefined or thread")
+option(SYZYGY_WERROR "Treat warnings as errors; the presets do" OFF)
 option(SYZYGY_FUZZ "libFuzzer's programs (clang): everything is instrumented for its coverage" OFF)
 option(SYZYGY_KILL_POINTS "Kill points for the restart tests; never in a release" OFF)
 
 add_library(syzygy_options INTERFACE)
 # clang's -Wshadow lets a constructor's parameter bear its member's name, g++ calls that =local.
 target_compile_options(syzygy_options INTERFACE -Wall -Wextra -Wpedantic
-  $<IF:$<CXX_COMPILER_ID:GNU>,-Wshadow=local,-Wshadow> -Wnon-virtual-dtor -Wconversion -Wno-sign-conversion -Werror)
+  $<IF:$<CXX_COMPILER_ID:GNU>,-Wshadow=local,-Wshadow> -Wnon-virtual-dtor -Wconversion -Wno-sign-conversion $<$<BOOL:${SYZYGY_WERROR}>:-Werror>)
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # A class that stands behind a header keeps helpers of its own file; in a unity build that file looks like a header.
   target_compile_options(syzygy_options INTERFACE -Wno-subobject-linkage)
@@ -37,10 +38,15 @@ find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
 endif()
+# A faster linker where one is installed, else the compiler's default.
+include(CheckLinkerFlag)
+set(linker mold)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  add_link_options(-fuse-ld=lld)
-else()
-  add_link_options(-fuse-ld=mold)
+  set(linker lld)
+endif()
+check_linker_flag(CXX -fuse-ld=${linker} SYZYGY_HAS_${linker})
+if(SYZYGY_HAS_${linker})
+  add_link_options(-fuse-ld=${linker})
 endif()
 
 # syzygy_library(NAME SOURCES... ): a static library of one folder, with our warnings.
