@@ -1,9 +1,9 @@
 """make.py BUILD DIST [tarball] [deb] [wheel] [image]: packs the programs of a build tree (preset `package`) into DIST, with checksums.
 
-    syzygy-0.1.0-linux-x86_64.tar.gz    both programs with the libraries that they need, the C library among them: any Linux
-    syzygy_0.1.0_amd64.deb              the client, for Debian 12 and later and what is made from it
-    syzygyd_0.1.0_amd64.deb             the daemon, with a systemd unit, a user and a configuration file
-    syzygy_cli-0.1.0-py3-none-….whl     the client for `pip install`
+    syzygy-X.Y.Z-linux-x86_64.tar.gz    both programs with the libraries that they need, the C library among them: any Linux
+    syzygy_X.Y.Z_amd64.deb              the client, for Debian 12 and later and what is made from it
+    syzygyd_X.Y.Z_amd64.deb             the daemon, with a systemd unit, a user and a configuration file
+    syzygy_cli-X.Y.Z-py3-none-….whl     the client for `pip install`
     SHA256SUMS
     image/both, image/client            only where `image` is asked for: the folders that the Dockerfile copies
 
@@ -23,7 +23,9 @@ import tarfile
 import tempfile
 import time
 import zipfile
-from typing import Dict, Iterable, List, Set
+from typing import Dict, List, Set
+
+from licences import maintainer, owners, shared_libraries, write_licences
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 HERE = os.path.join(ROOT, "packaging")
@@ -70,36 +72,6 @@ def install(build: str, program: str, root: str) -> None:
     run(*command, env={**os.environ, "DESTDIR": os.path.abspath(root)})
 
 
-def libraries(program: str) -> Dict[str, str]:
-    """Every shared object that the program loads, by the name under which it asks for it; the loader too."""
-    found = {}
-    for line in run("ldd", program).splitlines():
-        match = re.match(r"\s*(?:(\S+) => )?(/\S+) \(0x", line)
-        if match:
-            found[match.group(1) or os.path.basename(match.group(2))] = match.group(2)
-        elif "not found" in line:
-            sys.exit(f"make.py: {program} wants {line.strip()}")
-    return found
-
-
-def owners(loaded: Iterable[str]) -> Set[str]:
-    """The Debian packages that these libraries came with. dpkg may know them below /lib, which is a link to /usr/lib."""
-    paths = {os.path.realpath(path) for path in loaded}
-    found = run("dpkg", "-S", *(f"*/{os.path.basename(path)}" for path in sorted(paths))).splitlines()
-    return {line.split(":")[0] for line in found if os.path.realpath(line.split(": ")[1]) in paths}
-
-
-def licences(loaded: Iterable[str], *where: str) -> None:
-    """The copyright notices of whatever is in the programs: of the libraries beside them, and of those linked into them."""
-    packages = owners(loaded)
-    listed = read("packages.txt").split("\n[build]\n")[1].split("\n[")[0].split()
-    packages |= {name for name in listed if re.fullmatch(r"(lib|prometheus).*-dev", name)}
-    for package in sorted(packages):
-        notice = f"/usr/share/doc/{package}/copyright"
-        if os.path.exists(notice):
-            copy(notice, *where, package)
-
-
 def launcher(program: str, loader: str, *path: str) -> None:
     abi = re.search(r"ABI: (\d+)\.(\d+)", run("readelf", "-n", loader))
     major, minor = abi.groups() if abi else ("3", "2")
@@ -117,7 +89,7 @@ def bundle(build: str, programs: List[str], root: str) -> None:
         with tempfile.TemporaryDirectory() as staged:
             install(build, program, staged)
             binary = os.path.join(staged, "usr", "bin", program)
-            mine = libraries(binary)
+            mine = shared_libraries(binary)
             copy(binary, inside, program, mode=0o755)
             shutil.copytree(os.path.join(staged, "usr", "share"), os.path.join(root, "share"), dirs_exist_ok=True)
         loaded.update(mine)
@@ -126,7 +98,7 @@ def bundle(build: str, programs: List[str], root: str) -> None:
         launcher(program, loader, root, "bin", program)
     for name, path in loaded.items():
         copy(path, inside, name, mode=0o755 if name.startswith("ld-linux") else 0o644)
-    licences(loaded.values(), root, "share", "doc", "syzygy", "licences")
+    write_licences(build, programs, loaded.values(), os.path.join(root, "share", "doc", "syzygy", "licences"))
     copy(os.path.join(ROOT, "LICENSE"), root, "share", "doc", "syzygy", "LICENSE")
 
 
@@ -169,6 +141,15 @@ Priority: optional
 Description: {summary}
 {description}
 """
+COPYRIGHT = """\
+Syzygy is distributed under the Apache License, version 2.0, which is in
+/usr/share/common-licenses/Apache-2.0 on Debian systems.
+
+Copyright: the authors of Syzygy
+
+The folder "licences" beside this file has the notices and versions of the
+libraries that are linked into the program or installed with it.
+"""
 DESCRIPTIONS = {
     "syzygy": ("client: " + SUMMARY, "Recommends: ca-certificates, git\nSuggests: syzygyd\n", """\
  Several clusters run the same release against one database. "syzygy migrate"
@@ -207,10 +188,10 @@ def one_deb(build: str, program: str, root: str, dist: str) -> None:
     for path in files_below(os.path.join(usr, "share", "man")):
         pack(os.path.join(usr, "share", "man", path))
     documents = os.path.join(usr, "share", "doc", program)
-    write(notices(private.values()), documents, "copyright")
-    name, mail = os.environ.get("DEBFULLNAME", "Syzygy"), os.environ.get("DEBEMAIL", "syzygy@localhost")
+    write(COPYRIGHT, documents, "copyright")
+    write_licences(build, [program], private.values(), os.path.join(documents, "licences"))
     made = time.strftime("%a, %d %b %Y %H:%M:%S +0000", time.gmtime(MADE))
-    write(f"{program} ({VERSION}) stable; urgency=medium\n\n  * Version {VERSION}; CHANGELOG.md says what is new.\n\n -- {name} <{mail}>  {made}\n",
+    write(f"{program} ({VERSION}) stable; urgency=medium\n\n  * Version {VERSION}; CHANGELOG.md says what is new.\n\n -- {maintainer()}  {made}\n",
           documents, "changelog")  # fmt: skip
     pack(os.path.join(documents, "changelog"))
     if program == "syzygyd":
@@ -228,7 +209,7 @@ def one_deb(build: str, program: str, root: str, dist: str) -> None:
     summary, relations, description = DESCRIPTIONS[program]
     architecture = run("dpkg", "--print-architecture").strip()
     size = sum(os.path.getsize(os.path.join(root, path)) for path in files_below(root)) // 1024
-    control = CONTROL.format(package=program, version=VERSION, architecture=architecture, maintainer=f"{name} <{mail}>", size=size,
+    control = CONTROL.format(package=program, version=VERSION, architecture=architecture, maintainer=maintainer(), size=size,
                              depends=dependencies(binary, owners(loaded[name] for name in loaded.keys() - private)), relations=relations, summary=summary, description=description)  # fmt: skip
     sums = [
         (path, hashlib.md5(open(os.path.join(root, path), "rb").read()).hexdigest())
@@ -245,7 +226,7 @@ def one_deb(build: str, program: str, root: str, dist: str) -> None:
 
 def needed(binary: str) -> Dict[str, str]:
     """What the program itself asks for, and what of that is not everywhere asks for in its turn."""
-    all_of_them, found, todo = libraries(binary), {}, [binary]
+    all_of_them, found, todo = shared_libraries(binary), {}, [binary]
     while todo:
         for name in re.findall(r"\(NEEDED\).*\[(.*)\]", run("readelf", "-d", todo.pop())):
             if name not in found:
@@ -268,20 +249,6 @@ def pack(path: str) -> None:
         packed.write(file.read())
     os.chmod(path + ".gz", 0o644)
     os.remove(path)
-
-
-def notices(private: Iterable[str]) -> str:
-    with tempfile.TemporaryDirectory() as found:
-        licences(private, found)
-        others = "".join(f"\n\n==== {name} ====\n\n{read(found, name)}" for name in files_below(found))
-    return f"""\
-Syzygy is distributed under the Apache License, version 2.0, which is in
-/usr/share/common-licenses/Apache-2.0 on Debian systems.
-
-Copyright: the authors of Syzygy
-
-Parts of the following packages of Debian are linked into the program or lie
-beside it in /usr/lib. These are their notices.{others}"""
 
 
 # Python.
