@@ -60,8 +60,27 @@ jobs:
           if-no-files-found: error
           overwrite: true
 
+  checks:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size 1g
+    timeout-minutes: 360
+    steps:
+      - name: Install what checkout needs
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Run the slow checks, including those that CI skips when their files are unchanged
+        run: |
+          git config --global --add safe.directory "$PWD"
+          ./dev check
+
   publish:
-    needs: packages
+    needs: [packages, checks]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release

@@ -77,6 +77,11 @@ class CiTest(unittest.TestCase):
     def test_the_release_reruns_no_test(self) -> None:
         self.assertEqual(load(RELEASE)["env"]["SYZYGY_TEST_RERUN"], "0")
 
+    def test_the_release_waits_for_every_check(self) -> None:
+        jobs = load(RELEASE)["jobs"]
+        self.assertIn("checks", jobs["publish"]["needs"])
+        self.assertIn("./dev check", jobs["checks"]["steps"][-1]["run"].splitlines())
+
     def test_nothing_runs_where_no_migration_changed(self) -> None:
         for changes in (load(GITHUB)[True]["pull_request"], load(GITLAB)["migrations"]["rules"][0]["changes"]):  # YAML reads `on` as true
             self.assertTrue(any(path.startswith("migrations/") for path in changes["paths"]))

@@ -60,7 +60,8 @@ class MiniatureProject(unittest.TestCase):
         return (self.root / "events").read_text().splitlines()
 
     def execute(self, *command: str, status: int = 0, **variables: str) -> str:
-        inherited = {name: value for name, value in os.environ.items() if name != "SYZYGY_TEST_RERUN"}
+        inherited = {name: value for name, value in os.environ.items() if name not in ("SYZYGY_TEST_RERUN", "SYZYGY_CHECK_CHANGED")}
+        inherited["XDG_CACHE_HOME"] = str(self.root / "cache")
         environment = {**inherited, "PATH": f"{self.root}/bin:{os.environ['PATH']}", **variables}
         done = subprocess.run(
             command, cwd=self.root, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120
@@ -86,6 +87,40 @@ class RerunTest(MiniatureProject):
             self.write("fail-parser", "")
             self.execute("./dev", "check", leg, status=1, SYZYGY_TEST_RERUN="1")
             self.assertEqual(self.events().count("parser"), runs, leg)
+
+
+class UnchangedInputsTest(MiniatureProject):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write(".gitignore", "build\ncache\nevents\nfail-*\n")
+        self.write("build/asan/tests/sim/sim", "#!/bin/sh")
+        self.execute("git", "init", "--quiet")
+
+    def runs(self, leg: str = "asan", status: int = 0, changed: str = "1", **variables: str) -> bool:
+        self.write("events", "")
+        self.execute("./dev", "check", leg, status=status, SYZYGY_CHECK_CHANGED=changed, **variables)
+        return "parser" in self.events()
+
+    def test_a_check_is_skipped_until_its_inputs_change(self) -> None:
+        self.assertTrue(self.runs())
+        self.write("docs/page.md", "text")
+        self.assertFalse(self.runs())
+        self.assertTrue(self.runs("tsan"))
+        self.assertTrue(self.runs(SYZYGY_FUZZ_SECONDS="9"))
+        for text in ("new", "edited"):
+            self.write("src/parser.cpp", text)
+            self.assertTrue(self.runs())
+
+    def test_a_plain_check_always_runs_and_its_failure_cancels_an_earlier_pass(self) -> None:
+        self.assertTrue(self.runs())
+        self.write("fail-parser", "")
+        self.assertTrue(self.runs(status=1, changed=""))
+        self.assertTrue(self.runs())
+
+    def test_nothing_is_skipped_outside_a_git_checkout(self) -> None:
+        shutil.rmtree(self.root / ".git")
+        self.assertTrue(self.runs())
+        self.assertTrue(self.runs())
 
 
 class SelectionTest(MiniatureProject):
