@@ -1,10 +1,20 @@
-syzygy_library(syzygy_db driver.cpp pacing.cpp quote.cpp table_locks.cpp)
+set(package ${CMAKE_SOURCE_DIR}/client/python/syzygy_client)
+set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${CMAKE_COMMAND} -D OUT=${embedded} -D HEADER=db/shared_sql.h -D NAMESPACE=syzygy::migration
+    "-DFILES=kLedgerSql=${package}/ledger.sql;kLocksSql=${package}/locks.sql" -P ${CMAKE_SOURCE_DIR}/src/transport/http/embed.cmake
+  DEPENDS ${package}/ledger.sql ${package}/locks.sql ${CMAKE_SOURCE_DIR}/src/transport/http/embed.cmake
+  VERBATIM)
+add_custom_target(shared_sql_files DEPENDS ${embedded})
+add_dependencies(generated shared_sql_files)
+
+syzygy_library(syzygy_db driver.cpp pacing.cpp quote.cpp shared_sql.cpp table_locks.cpp ${embedded})
 target_link_libraries(syzygy_db PUBLIC syzygy_base syzygy_migration_sql syzygy_migration_rules)
 
 syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/backfill.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp
-  postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/recovery.cpp postgres/session.cpp postgres/transactions.cpp
-  postgres/visibility.cpp postgres/watch.cpp)
+  postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/password_command.cpp postgres/recovery.cpp postgres/session.cpp
+  postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/driver.cpp)

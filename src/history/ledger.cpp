@@ -6,32 +6,12 @@
 #include <utility>
 
 #include "db/pacing.h"
-#include "history/ledger_sql.h"
+#include "db/shared_sql.h"
 
 namespace syzygy::migration {
 namespace {
 
 static_assert(kRecentMax == 256);  // as "recent" in ledger.sql
-
-// The statements of ledger.sql by name, without its comments. One that is missing is a fault of the program.
-std::string named_sql(const std::string& name) {
-  static const std::map<std::string, std::string> all = [] {
-    std::map<std::string, std::string> read;
-    std::string* into = nullptr;
-    for (std::size_t from = 0; from < kLedgerSql.size();) {
-      const std::size_t end = std::min(kLedgerSql.find('\n', from), kLedgerSql.size());
-      const std::string_view line = kLedgerSql.substr(from, end - from);
-      from = end + 1;
-      if (line.starts_with("--- ")) {
-        into = &read[std::string(line.substr(4))];
-      } else if (into != nullptr) {
-        into->append(line.substr(0, line.find("--"))).push_back('\n');
-      }
-    }
-    return read;
-  }();
-  return all.at(name);
-}
 
 void fill_in(std::string& sql, std::string_view what, std::string_view with) {
   for (std::size_t at = sql.find(what); at != std::string::npos; at = sql.find(what, at + with.size())) {
@@ -40,7 +20,7 @@ void fill_in(std::string& sql, std::string_view what, std::string_view with) {
 }
 
 std::string ledger_sql(const Driver& db, const std::string& name) {
-  std::string sql = db.ddl(named_sql(name));
+  std::string sql = db.ddl(shared_sql(name));
   fill_in(sql, "{now}", db.now());
   fill_in(sql, "{ms}", db.millis("at"));
   sql.erase(sql.find_last_not_of(" \n") + 1);

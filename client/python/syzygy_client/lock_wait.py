@@ -25,6 +25,7 @@ LONG_PAUSES = (0.1, 5.0)  # and after a whole lock timeout
 TELL_EVERY_SECONDS = 60.0
 
 _SQL = read_statements("locks.sql")
+_HOLDERS = _SQL["holders"].format_map(_SQL).replace("$1", "%s")
 _OPAQUE = r"(?i)(?:ALTER|DROP|REINDEX|CLUSTER|DO)\b"  # may take strong locks that table_locks() does not see
 # The previous timeout is kept in the server, which saves a round trip.
 _LIMIT = (
@@ -225,7 +226,7 @@ class LockWait:
         wanted = [{"table": one.table, "conflicts": CONFLICTS[one.mode], "partners": one.partners, "part": one.part} for one in locks]
         if self._db.transaction_state() != IDLE:  # a transaction sees pg_stat_activity as it first read it
             self._db.raw("select pg_catalog.pg_stat_clear_snapshot()")
-        rows = self._db.raw(_SQL["holders"].replace("$1", "%s"), [json.dumps(wanted)], fetch=True)
+        rows = self._db.raw(_HOLDERS, [json.dumps(wanted)], fetch=True)
         return list({row[0]: Holder(*row) for row in rows}.values())
 
     def _report(self, holders: Sequence[Holder]) -> None:

@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "db/postgres/transactions.h"
 #include "db/quote.h"
+#include "db/shared_sql.h"
 
 namespace syzygy::migration {
 namespace {
@@ -94,12 +95,7 @@ constexpr std::string_view kFound = R"(with recursive wanted as (
 tree (n, oid, mode, partitions, certain, certain_below, depth) as (
   (select n, oid, mode, partitions, certain, certain_below, 0 from wanted
   union all select n, case when c.conrelid = w.oid then c.confrelid else c.conrelid end, mode, true, certain_partners, false, 1
-  from wanted w join pg_catalog.pg_constraint c on c.contype = 'f' and case partners
-    when 'all' then w.oid in (c.conrelid, c.confrelid)
-    when 'constraint' then w.oid = c.conrelid and c.conname = part
-    when 'column' then exists (select from pg_catalog.pg_attribute a where a.attrelid = w.oid and a.attname = part
-      and ((w.oid = c.conrelid and a.attnum = any (c.conkey)) or (w.oid = c.confrelid and a.attnum = any (c.confkey))))
-    else false end
+  from wanted w join pg_catalog.pg_constraint c on {}
   union all select n, p.partdefid, {}, true, false, false, 1
   from wanted w join pg_catalog.pg_partitioned_table p on p.partrelid = w.oid and p.partdefid <> 0 where default_one)
   union select n, h.inhrelid, mode, true, certain_below and c.relispartition, certain_below, depth + 1
@@ -111,19 +107,15 @@ found as (
   from tree t join pg_catalog.pg_class c on c.oid = t.oid group by n, t.oid)
 )";
 
-constexpr std::string_view kHolders = R"(
+// Continues a WITH clause that has defined `found`.
+constexpr std::string_view kHolders = R"(,
+tables (oid, conflicts) as (select oid, conflicts from found join (values {}) m (mode, conflicts) using (mode)),
+locks as (select * from pg_catalog.pg_locks)
 select l.virtualtransaction, coalesce(l.pid, 0), coalesce(a.application_name, ''), coalesce(a.state, ''),
   coalesce(extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, p.prepared))::bigint::text, ''),
-  w.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), coalesce(a.backend_type = 'autovacuum worker', false),
+  t.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), coalesce(a.backend_type = 'autovacuum worker', false),
   coalesce(a.query like '%(to prevent wraparound)%', false)
-from found w join (values {}) m (mode, conflicts) using (mode)
-join pg_catalog.pg_locks l on l.relation = w.oid and l.mode = any (m.conflicts) and l.locktype = 'relation' and l.granted
-  and l.pid is distinct from pg_catalog.pg_backend_pid()
-  and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database())
-left join pg_catalog.pg_stat_activity a on a.pid = l.pid
-left join lateral (select x.* from pg_catalog.pg_locks t join pg_catalog.pg_prepared_xacts x on x.transaction = t.transactionid
-  where l.pid is null and t.pid is null and t.locktype = 'transactionid' and t.virtualtransaction = l.virtualtransaction) p on true
-order by coalesce(a.xact_start, p.prepared), l.virtualtransaction)";
+{})";
 
 // Times are in milliseconds, and two settings carry the state from one block to the next.
 //
@@ -151,8 +143,7 @@ begin
     if not holds then
       clear := asked;
     elsif asked - clear > safe / 2 then
-      if not exists (select from pg_catalog.pg_locks
-                     where not granted and pg_catalog.pg_backend_pid() = any (pg_catalog.pg_blocking_pids(pid))) then
+      if not ({blocks_others}) then
         clear := asked;
       end if;
     end if;
@@ -172,7 +163,7 @@ std::string holders_in_found() {
   for (const LockMode mode : kAllModes) {
     modes.push_back(fmt::format("({}, '{{{}}}'::text[])", static_cast<int>(mode), conflicting(mode)));
   }
-  return fmt::format(kHolders, fmt::join(modes, ", "));
+  return fmt::format(kHolders, fmt::join(modes, ", "), shared_sql("conflicting locks"));
 }
 
 void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
@@ -232,8 +223,8 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
                                    quoted_literal(lock.part), lock.with_partitions, lock.with_default_one,
                                    lock.certain.table, lock.certain.partitions, lock.certain.partners));
     }
-    const std::string found =
-        fmt::format(kFound, fmt::join(values, ", "), static_cast<int>(LockMode::kAccessExclusive));
+    const std::string found = fmt::format(kFound, fmt::join(values, ", "), shared_sql("partner keys"),
+                                          static_cast<int>(LockMode::kAccessExclusive));
     found_at.push_back(queries.size());
     queries.push_back({found + "select n, oid, mode, certain from found order by n, depth, oid"});
     queries.push_back({found + holders_in_found()});
@@ -312,6 +303,7 @@ Sql<void> PostgresLocks::acquire(const std::vector<FoundLock>& tables, const Loc
                 "case when pg_catalog.clock_timestamp() - pg_catalog.now() < interval '{1} ms' then {0} else {1} end",
                 budget.wait.count(), budget.after_work.count());
   return db_.defer(as_do(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
+                                     fmt::arg("blocks_others", shared_sql("blocks others")),
                                      fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
                                      fmt::arg("mode", to_string(tables.front().mode)))),
                    origin);

@@ -1,0 +1,36 @@
+#include "db/shared_sql.h"
+
+#include <algorithm>
+#include <map>
+
+namespace syzygy::migration {
+namespace {
+
+using NamedStatements = std::map<std::string, std::string>;
+
+void read_statements(std::string_view file, NamedStatements& statements) {
+  std::string* current = nullptr;
+  for (std::size_t from = 0; from < file.size();) {
+    const std::size_t end = std::min(file.find('\n', from), file.size());
+    const std::string_view line = file.substr(from, end - from);
+    from = end + 1;
+    if (line.starts_with("--- ")) {
+      current = &statements[std::string(line.substr(4))];
+    } else if (current != nullptr) {
+      current->append(line.substr(0, line.find("--"))).push_back('\n');
+    }
+  }
+}
+
+}  // namespace
+
+const std::string& shared_sql(const std::string& name) {
+  static const NamedStatements kAll = [] {
+    NamedStatements statements;
+    for (const std::string_view file : {kLedgerSql, kLocksSql}) read_statements(file, statements);
+    return statements;
+  }();
+  return kAll.at(name);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,16 @@
+// shared_sql.h - the SQL that the Django client runs too. Its files are in client/python/syzygy_client, because that
+// package has to contain them. Any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace syzygy::migration {
+
+extern const std::string_view kLedgerSql;  // ledger.sql, which also describes the format
+extern const std::string_view kLocksSql;   // locks.sql
+
+// The statement of that name in either file, without comments. REQUIRES: it exists.
+const std::string& shared_sql(const std::string& name);
+
+}  // namespace syzygy::migration
