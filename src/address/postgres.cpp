@@ -1,6 +1,7 @@
 #include "address/postgres.h"
 
 #include <libpq-fe.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -43,6 +44,24 @@ void set(Pairs& pairs, std::string_view name, std::string value) {
 std::string value_of(const Pairs& pairs, std::string_view name) {
   const auto found = std::ranges::find(pairs, name, &Pairs::value_type::first);
   return found == pairs.end() ? "" : found->second;
+}
+
+// The keyword's value, else that of libpq's environment variable.
+std::string effective(const Pairs& keywords, std::string_view keyword, const char* variable) {
+  if (std::string value = value_of(keywords, keyword); !value.empty()) return value;
+  const char* inherited = std::getenv(variable);
+  return inherited == nullptr ? "" : inherited;
+}
+
+// The file with the certificate authorities that the system trusts.
+std::string system_authorities() {
+  if (const char* file = std::getenv("SSL_CERT_FILE"); file != nullptr && *file != '\0') return file;
+  constexpr std::array kFiles = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                 "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
+  for (const char* file : kFiles) {
+    if (::access(file, R_OK) == 0) return file;
+  }
+  return kFiles.front();
 }
 
 bool is_port(std::string_view text) {
@@ -145,6 +164,7 @@ class Reader {
       const bool may_be_secret = parts.query.find('@', from) != std::string_view::npos;
       if (auto done = take(parameters[i], may_be_secret); !done) return std::unexpected(done.error());
     }
+    if (auto done = take_system_authorities(); !done) return std::unexpected(done.error());
     finish();
     return std::move(address_);
   }
@@ -277,21 +297,31 @@ class Reader {
                        : "; write " + std::string(meant) + ", if that is meant"));
   }
 
+  // sslrootcert=system, as libpq 16 defines it. An older libpq takes it for a missing file, and then does not verify.
+  Result<void> take_system_authorities() {
+    if (effective(address_.keywords, "sslrootcert", "PGSSLROOTCERT") != "system") return {};
+    const std::string mode = effective(address_.keywords, "sslmode", "PGSSLMODE");
+    if (!mode.empty() && mode != "verify-full") {
+      return refuse(
+          "sslrootcert=system accepts any public certificate unless the host name is checked. Set "
+          "sslmode=verify-full");
+    }
+    set(address_.keywords, "sslmode", "verify-full");
+    if (PQlibVersion() < 160000) set(address_.keywords, "sslrootcert", system_authorities());
+    return {};
+  }
+
   void finish() {
     for (const auto& [keyword, value] : address_.keywords) {
       if (keyword.contains("password")) address_.secrets.push_back(value);
     }
-    const auto known = [&](std::string_view keyword, const char* variable) {
-      std::string value = value_of(address_.keywords, keyword);
-      if (value.empty() && keyword == "host") value = value_of(address_.keywords, "hostaddr");
-      const char* set = value.empty() ? std::getenv(variable) : nullptr;
-      return set == nullptr ? value : std::string(set);
-    };
     if (const char* secret = std::getenv("PGPASSWORD"); secret != nullptr) address_.secrets.emplace_back(secret);
-    address_.host = known("host", "PGHOST");
-    address_.port = known("port", "PGPORT");
-    address_.user = known("user", "PGUSER");
-    address_.database = known("dbname", "PGDATABASE");
+    const Pairs& given = address_.keywords;
+    const bool numeric = value_of(given, "host").empty();
+    address_.host = effective(given, numeric ? "hostaddr" : "host", "PGHOST");
+    address_.port = effective(given, "port", "PGPORT");
+    address_.user = effective(given, "user", "PGUSER");
+    address_.database = effective(given, "dbname", "PGDATABASE");
     // Of a password that is also a name, the name may be shown.
     std::erase_if(address_.secrets, [&](const std::string& secret) {
       return secret.empty() || secret == address_.host || secret == address_.user || secret == address_.database;

@@ -1,22 +1,27 @@
-#include "store/private_copy.h"
+#include "address/secret_files.h"
 
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <optional>
+#include <utility>
 
-namespace syzygy {
+namespace syzygy::address {
 namespace {
 
 constexpr off_t kCopiedBytesMax = 1 << 20;
 
-}  // namespace
+std::string descriptor_path(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
 
-std::optional<PrivateCopy> PrivateCopy::of(const std::string& original) {
+// The descriptor of the copy.
+std::optional<int> copy_privately(const char* original) {
   struct stat about{};
-  if (::stat(original.c_str(), &about) != 0 || !S_ISREG(about.st_mode) || about.st_size > kCopiedBytesMax ||
+  if (::stat(original, &about) != 0 || !S_ISREG(about.st_mode) || about.st_size > kCopiedBytesMax ||
       (about.st_mode & (S_IRWXG | S_IRWXO)) == 0 || (about.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
     return std::nullopt;
   }
@@ -26,27 +31,45 @@ std::optional<PrivateCopy> PrivateCopy::of(const std::string& original) {
   content.resize(static_cast<std::size_t>(in.gcount()));
   if (content.empty()) return std::nullopt;
 
-  PrivateCopy copy(original, ::memfd_create("secret", MFD_CLOEXEC));
-  if (copy.descriptor_ < 0 || ::fchmod(copy.descriptor_, 0600) != 0 ||
-      ::write(copy.descriptor_, content.data(), content.size()) != std::ssize(content) ||
-      ::access(copy.path().c_str(), R_OK) != 0) {
-    return std::nullopt;
+  const int descriptor = ::memfd_create("secret", MFD_CLOEXEC);
+  if (descriptor < 0) return std::nullopt;
+  if (::fchmod(descriptor, 0600) == 0 && ::write(descriptor, content.data(), content.size()) == std::ssize(content) &&
+      ::access(descriptor_path(descriptor).c_str(), R_OK) == 0) {
+    return descriptor;
   }
-  return copy;
+  ::close(descriptor);
+  return std::nullopt;
 }
 
-PrivateCopy::~PrivateCopy() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+}  // namespace
+
+SecretFiles::SecretFiles(const Pairs& keywords) {
+  for (const auto& [keyword, variable] : {std::pair{"passfile", "PGPASSFILE"}, std::pair{"sslkey", "PGSSLKEY"}}) {
+    const auto given = std::ranges::find(keywords, keyword, &Pairs::value_type::first);
+    const char* path = given != keywords.end() ? given->second.c_str() : std::getenv(variable);
+    if (path == nullptr) continue;
+    if (const auto descriptor = copy_privately(path)) copies_.push_back({keyword, path, *descriptor});
+  }
 }
 
-std::string PrivateCopy::path() const { return "/proc/self/fd/" + std::to_string(descriptor_); }
+SecretFiles::~SecretFiles() {
+  for (const Copy& copy : copies_) ::close(copy.descriptor);
+}
 
-std::string PrivateCopy::with_original_name(std::string message) const {
-  const std::string quoted = '"' + path() + '"';
-  for (auto at = message.find(quoted); at != std::string::npos; at = message.find(quoted, at + 1)) {
-    message.replace(at + 1, quoted.size() - 2, original_);
+Pairs SecretFiles::overrides() const {
+  Pairs pairs;
+  for (const Copy& copy : copies_) pairs.emplace_back(copy.keyword, descriptor_path(copy.descriptor));
+  return pairs;
+}
+
+std::string SecretFiles::with_original_names(std::string message) const {
+  for (const Copy& copy : copies_) {
+    const std::string quoted = '"' + descriptor_path(copy.descriptor) + '"';
+    for (auto at = message.find(quoted); at != std::string::npos; at = message.find(quoted, at + 1)) {
+      message.replace(at + 1, quoted.size() - 2, copy.original);
+    }
   }
   return message;
 }
 
-}  // namespace syzygy
+}  // namespace syzygy::address

@@ -1,37 +1,38 @@
-// private_copy.h - lets libpq use a password or key file that is readable by its group.
+// secret_files.h - lets libpq use a password or key file that is readable by its group.
 //
 // Kubernetes mounts secrets with group read permission whenever a pod has an fsGroup, and libpq ignores such a file.
-// The copy has mode 0600, exists only in memory, and is gone with the object. One thread.
+// Each copy has mode 0600, exists only in memory, and is gone with the object. One thread.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <utility>
+#include <vector>
 
-namespace syzygy {
+#include "address/address.h"
 
-class PrivateCopy {
+namespace syzygy::address {
+
+class SecretFiles {
  public:
-  // nullopt if the file is private already, is writable by its group or by others, or cannot be copied. The caller
-  // then passes the original to libpq, which reports what is wrong with it.
-  static std::optional<PrivateCopy> of(const std::string& original);
+  // Copies `passfile` and `sslkey`, as named by these libpq keywords or by the environment. A file is left to libpq if
+  // it is private already, is writable by its group or by others, or cannot be copied.
+  explicit SecretFiles(const Pairs& keywords);
+  ~SecretFiles();
+  SecretFiles(const SecretFiles&) = delete;
+  SecretFiles& operator=(const SecretFiles&) = delete;
 
-  PrivateCopy(PrivateCopy&& other) noexcept
-      : original_(std::move(other.original_)), descriptor_(std::exchange(other.descriptor_, -1)) {}
-  PrivateCopy(const PrivateCopy&) = delete;
-  PrivateCopy& operator=(const PrivateCopy&) = delete;
-  PrivateCopy& operator=(PrivateCopy&&) = delete;
-  ~PrivateCopy();
-
-  [[nodiscard]] std::string path() const;
-  // `message` with the quoted path of the copy replaced by that of the original.
-  [[nodiscard]] std::string with_original_name(std::string message) const;
+  // Append these to the keywords: of two values, libpq takes the last.
+  [[nodiscard]] Pairs overrides() const;
+  // `message` with the quoted path of each copy replaced by that of its original.
+  [[nodiscard]] std::string with_original_names(std::string message) const;
 
  private:
-  PrivateCopy(std::string original, int descriptor) : original_(std::move(original)), descriptor_(descriptor) {}
+  struct Copy {
+    std::string keyword;
+    std::string original;
+    int descriptor;
+  };
 
-  std::string original_;
-  int descriptor_;
+  std::vector<Copy> copies_;
 };
 
-}  // namespace syzygy
+}  // namespace syzygy::address

@@ -1,5 +1,5 @@
 syzygy_library(syzygy_store directory_lock.cpp memory.cpp open.cpp postgres.cpp postgres_schema.cpp
-  postgres_session.cpp private_copy.cpp redis.cpp redis_connection.cpp redis_hints.cpp redis_replies.cpp redis_route.cpp redis_url.cpp
+  postgres_session.cpp redis.cpp redis_connection.cpp redis_hints.cpp redis_replies.cpp redis_route.cpp redis_url.cpp
   server_clock.cpp sqlite.cpp sqlite_connection.cpp store.cpp)
 target_link_libraries(syzygy_store PUBLIC syzygy_base syzygy_address
   PRIVATE SQLite::SQLite3 PkgConfig::PQXX PkgConfig::PQ PkgConfig::HIREDIS fmt::fmt Boost::headers OpenSSL::SSL OpenSSL::Crypto

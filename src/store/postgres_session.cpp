@@ -16,8 +16,8 @@
 #include <utility>
 
 #include "address/postgres.h"
+#include "address/secret_files.h"
 #include "base/name.h"
-#include "store/private_copy.h"
 #include "store/store.h"
 
 namespace syzygy::pg {
@@ -57,17 +57,6 @@ Result<void> take_own_parameters(const address::Pairs& own, Address& address) {
     }
   }
   return {};
-}
-
-// The files that libpq ignores or refuses if their group can read them.
-address::Pairs secret_files_of(const address::Pairs& keywords) {
-  address::Pairs files;
-  for (const auto& [keyword, variable] : {std::pair{"passfile", "PGPASSFILE"}, std::pair{"sslkey", "PGSSLKEY"}}) {
-    const auto given = std::ranges::find(keywords, keyword, &address::Pairs::value_type::first);
-    const char* path = given != keywords.end() ? given->second.c_str() : std::getenv(variable);
-    if (path != nullptr) files.emplace_back(keyword, path);
-  }
-  return files;
 }
 
 // One line, and no secret in it.
@@ -175,9 +164,9 @@ Result<Address> read_address(std::string_view url) {
     const std::string before = given == read->keywords.end() ? "" : given->second + " ";
     read->keywords.emplace_back("options", before + address::as_options(read->settings));
   }
-  address.secret_files = secret_files_of(read->keywords);
   address.handle = mint_commit();
-  address.conninfo = address::conninfo(read->keywords) + "client_encoding=UTF8";
+  address.keywords = std::move(read->keywords);
+  address.keywords.emplace_back("client_encoding", "UTF8");
   return address;
 }
 
@@ -298,22 +287,15 @@ int Session::server_version() const { return inside_->connection->server_version
 
 Answer<std::unique_ptr<Session>> Session::open(const Address& address, Deadlines& deadlines) {
   auto inside = std::make_unique<Inside>(address, deadlines);
-  std::vector<PrivateCopy> copies;
-  address::Pairs replaced;  // of two values for a keyword, libpq takes the last
-  for (const auto& [keyword, path] : address.secret_files) {
-    if (auto copy = PrivateCopy::of(path)) {
-      replaced.emplace_back(keyword, copy->path());
-      copies.push_back(*std::move(copy));
-    }
-  }
+  const address::SecretFiles files(address.keywords);
   try {
-    inside->connection = std::make_unique<pqxx::connection>(address.conninfo + " " + address::conninfo(replaced) +
-                                                            "application_name='" + address.name() + "'");
+    inside->connection =
+        std::make_unique<pqxx::connection>(address::conninfo(address.keywords) + address::conninfo(files.overrides()) +
+                                           "application_name='" + address.name() + "'");
     never_reconnect(*inside->connection);
     inside->silence = std::make_unique<Silence>(*inside->connection);
   } catch (const std::exception& error) {
-    std::string said = error.what();
-    for (const PrivateCopy& copy : copies) said = copy.with_original_name(std::move(said));
+    const std::string said = files.with_original_names(error.what());
     return std::unexpected(Failure{Failure::Kind::kLost, "", tidy(said, address.secrets), false});
   }
   inside->socket = ::fcntl(inside->connection->sock(), F_DUPFD_CLOEXEC, 0);

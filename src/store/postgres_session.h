@@ -25,9 +25,8 @@ using Steady = std::chrono::steady_clock::time_point;
 
 // A store's URL, taken apart by libpq itself. Each reading is a user of its own.
 struct Address {
-  std::string conninfo;  // keywords and values, the password among them
+  std::vector<std::pair<std::string, std::string>> keywords;  // libpq's, the password among them
   std::vector<std::string> secrets;
-  std::vector<std::pair<std::string, std::string>> secret_files;  // keyword and path; read for each connection
   std::string place;  // "postgresql://db:5432/orders?schema=syzygy", for people
   std::string schema = "syzygy";
   bool schema_given = false;        // ?schema=NAME
