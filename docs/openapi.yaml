@@ -1115,6 +1115,9 @@ components:
         openedBy:
           type: string
           description: "an operator, with his reason"
+        unconfirmed:
+          type: boolean
+          description: "a party is unattended and no earlier release has reported; see SetGateRequest.confirm_unreported"
     GateMode:
       type: string
       description: "GATE_MODE_UNSPECIFIED: as it is. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: says what it would hold, and lets it pass."
@@ -1520,6 +1523,9 @@ components:
           allOf:
             - $ref: "#/components/schemas/Duration"
           description: "the gate stays shut for so long after the last instance of another release has ended"
+        unattended:
+          type: boolean
+          description: "the gate stays closed while no earlier release has reported; false: the caller gets a notice"
     Verdict:
       type: string
       description: "VERDICT_WAIT: a member of `round_id` now: renew and watch. VERDICT_NOTHING_PENDING: the visit is noted. VERDICT_APPLIED: this plan has been applied already: `round_id`'s outcome, or the memory of an opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is held by a round that is not known to have succeeded or failed. VERDICT_SETTLE: nothing pending here, but a round waits for somebody to look: renew and watch, claim when elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: kept, but it decided nothing (a stale token)."
@@ -2018,6 +2024,9 @@ components:
           allOf:
             - $ref: "#/components/schemas/Duration"
           description: "0 ends the exemption"
+        confirmUnreported:
+          type: boolean
+          description: "for the rounds that gather now: old code without a sidecar has stopped"
     SetGateResponse:
       type: object
       properties:

@@ -140,6 +140,10 @@ class Gathering {
       offer("exempt", party, "If " + party.value + " runs nothing that could report");
       out_.next.back().command += " --for 24h" + why;
     }
+    if (gate.unconfirmed) {
+      out_.next.push_back({"syzygy presence confirm-gone --unreported" + why,
+                           "After checking that the previous release has stopped in every region"});
+    }
     if (!out_.next.empty()) out_.attention = Attention::kNeedsSomebody;
     if (gate.opens_at) out_.next_attempt_at = gate.opens_at;
     out_.next.push_back({"syzygy presence gate --open" + why, "Let this round pass, whatever runs"});

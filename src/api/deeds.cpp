@@ -92,6 +92,7 @@ struct DetailOf {
     if (c.mode) add("mode " + std::string(round::to_string(*c.mode)));
     if (c.open) add("lets the rounds pass that gather now");
     if (!c.confirm_gone.empty()) add("confirms that " + c.confirm_gone + " is gone");
+    if (c.confirm_unreported) add("confirms that old code without a sidecar has stopped");
     if (!c.forget.value.empty()) add("forgets the reports of " + c.forget.value);
     if (!c.exempt.value.empty()) {
       add((c.exempt_for.count() > 0 ? "exempts " : "exempts no longer ") + c.exempt.value);

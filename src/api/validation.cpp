@@ -238,8 +238,9 @@ struct Checker {
   }
   Checked operator()(round::SetGate& c) const {
     if (auto ok = request(c.request); !ok) return ok;
-    if (!c.mode && !c.open && c.confirm_gone.empty() && c.forget.empty() && c.exempt.empty()) {
-      return refuse("FIELD_MISSING", "mode", "nothing to set: give a mode, open, confirm_gone, forget or exempt");
+    if (!c.mode && !c.open && !c.confirm_unreported && c.confirm_gone.empty() && c.forget.empty() && c.exempt.empty()) {
+      return refuse("FIELD_MISSING", "mode",
+                    "nothing to set: give a mode, open, confirm_gone, confirm_unreported, forget or exempt");
     }
     if (auto ok = optional_name("confirm_gone", "instance", c.confirm_gone); !ok) return ok;
     if (auto ok = optional_name("forget", "party", c.forget.value); !ok) return ok;

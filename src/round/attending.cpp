@@ -193,12 +193,12 @@ Reply on_set_gate(Draft& draft, const SetGate& set) {
                          ", and none of a party of that name; see syzygy presence --target " + record.target.value);
     }
   }
-  std::vector<Round*> opened;
-  if (set.open) {
+  std::vector<Round*> waiting;
+  if (set.open || set.confirm_unreported) {
     for (Round& round : record.rounds) {
-      if (round.state == State::kGathering && is_gated(round.plan)) opened.push_back(&round);
+      if (round.state == State::kGathering && is_gated(round.plan)) waiting.push_back(&round);
     }
-    if (opened.empty()) {
+    if (waiting.empty()) {
       return refused(ErrorCode::kNotFound, "NOTHING_GATED",
                      "no round of target " + record.target.value + " gathers that would wait for the release gate");
     }
@@ -209,8 +209,12 @@ Reply on_set_gate(Draft& draft, const SetGate& set) {
     gate.reason = gate.mode == GateMode::kEnforce ? "" : set.reason;
     say("the release gate's mode is " + std::string(to_string(gate.mode)));
   }
-  for (Round* round : opened) round->gate_opened = set.actor + ": " + set.reason;
-  if (!opened.empty()) say("the release gate is open for what gathers now");
+  for (Round* round : waiting) {
+    if (set.open) round->gate_opened = set.actor + ": " + set.reason;
+    if (set.confirm_unreported) round->unreported_gone = draft.now;
+  }
+  if (set.open) say("the release gate is open for what gathers now");
+  if (set.confirm_unreported) say("old code without a sidecar is confirmed to have stopped");
   for (const std::string& instance : gone) remove(draft, instance);
   if (!gone.empty()) say(std::to_string(gone.size()) + " silent of " + set.confirm_gone + " confirmed gone");
   if (!set.forget.empty()) {

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
 // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity
-constexpr std::uint64_t kCommandVersion = 6;
+constexpr std::uint64_t kCommandVersion = 7;
 
 std::unexpected<Error> corrupt(std::string_view what) {
   return failure(
@@ -58,6 +58,13 @@ Result<Command> decode_alternative(std::uint64_t index, Decoder& decoder) {
 
 // The lowest version that can say what the record holds.
 std::uint64_t version_of(const Record& record) {
+  const auto unattended = [](const Round& round) {
+    return round.unreported_gone != Instant{} || std::ranges::any_of(round.members, &Member::unattended);
+  };
+  if (std::ranges::any_of(record.rounds, unattended) || (record.past && unattended(*record.past)) ||
+      std::ranges::any_of(record.guests, &Member::unattended)) {
+    return 6;
+  }
   const auto active = [](const Round& round) { return round.progress && round.progress->activity; };
   if (std::ranges::any_of(record.rounds, active) || (record.past && active(*record.past))) return 5;
   const auto of_unknown_stage = [](const Step& step) { return step.stage == Stage::kUnknown; };
@@ -83,12 +90,12 @@ std::uint64_t version_of(const Command& command) {
   if (const auto* set = std::get_if<SetTarget>(&command)) return set->known_only ? 4 : 3;
   if (const auto* progressed = std::get_if<Progressed>(&command)) return progressed->activity ? 6 : 3;
   if (const auto* join = std::get_if<Join>(&command)) {
+    if (join->unattended) return 7;
     const bool tells = join->snapshot && (!join->snapshot->standing.empty() || join->snapshot->standing_all);
     return join->vote_for.count() != 0 || join->hold.count() != 0 || tells ? 5 : 3;
   }
-  const bool newer = std::holds_alternative<Vote>(command) || std::holds_alternative<Attend>(command) ||
-                     std::holds_alternative<SetGate>(command);
-  return newer ? 5 : 3;
+  if (const auto* set = std::get_if<SetGate>(&command)) return set->confirm_unreported ? 7 : 5;
+  return std::holds_alternative<Vote>(command) || std::holds_alternative<Attend>(command) ? 5 : 3;
 }
 
 }  // namespace

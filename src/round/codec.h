@@ -11,8 +11,9 @@
 
 namespace syzygy::round {
 
-// 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity
-inline constexpr std::uint64_t kRecordVersion = 5;
+// 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity;
+// 6: unattended runs
+inline constexpr std::uint64_t kRecordVersion = 6;
 
 std::string encode(const Record& record);
 // Errors: kDataLoss, reasons RECORD_NEWER and RECORD_CORRUPT.

@@ -81,6 +81,7 @@ struct Join {
   Duration vote_for{0};  // 0: no vote. Else its party's vote stands so long
   Duration hold{0};
   StepNames step_names = {};  // decide nothing, and are no part of the request's encoding
+  bool unattended = false;    // see Member
 };
 
 struct Renew {
@@ -227,11 +228,12 @@ struct SetGate {
   std::string actor;
   std::string reason;
   std::optional<GateMode> mode;
-  bool open = false;         // the rounds that gather now pass, whatever runs
-  std::string confirm_gone;  // a silent instance, or a party: all of its silent ones
-  PartyName forget;          // its reports were a mistake
-  PartyName exempt;          // need not report
-  Duration exempt_for{0};    // 0 ends that
+  bool open = false;                // the rounds that gather now pass, whatever runs
+  std::string confirm_gone;         // a silent instance, or a party: all of its silent ones
+  PartyName forget;                 // its reports were a mistake
+  PartyName exempt;                 // need not report
+  Duration exempt_for{0};           // 0 ends that
+  bool confirm_unreported = false;  // for the rounds that gather now: old code that never reported has stopped
 };
 
 // Time passed: leases and deadlines end, lingering rounds retire. Any command does the same first.

@@ -52,6 +52,7 @@ void fields(Io& io, Member& v) {
      v.order, v.seen_token, v.joined_at, v.lease_ttl, v.lease_until, v.graced, v.deadline, v.declined_until,
      v.standing);
   if (io.version >= 4) io(v.vote_until, v.voted_since, v.absent, v.reason, v.hold);
+  if (io.version >= 6) io(v.unattended);
 }
 template <class Io>
 void fields(Io& io, Grant& v) {
@@ -89,6 +90,7 @@ void fields(Io& io, Round& v) {
      v.remaining_from, v.progress, v.sever, v.resolution, v.outcome, v.acknowledged, v.diverged, v.opened_at,
      v.elected_at, v.ended_at, v.linger_until);
   if (io.version >= 4) io(v.tolerates, v.gate_opened);
+  if (io.version >= 6) io(v.unreported_gone);
 }
 template <class Io>
 void fields(Io& io, Visit& v) {
@@ -205,6 +207,7 @@ void fields(Io& io, Join& v) {
   io(v.request, v.party, v.plan, v.quorum, v.timeout, v.lease, v.may_apply, v.fail_on_divergence, v.again, v.checked,
      v.binding, v.snapshot, v.host, v.client_version, v.release, v.fresh_round, v.memory);
   if (io.version >= 5) io(v.vote_for, v.hold);
+  if (io.version >= 7) io(v.unattended);
 }
 template <class Io>
 void fields(Io& io, Vote& v) {
@@ -221,6 +224,7 @@ void fields(Io& io, Attend& v) {
 template <class Io>
 void fields(Io& io, SetGate& v) {
   io(v.request, v.actor, v.reason, v.mode, v.open, v.confirm_gone, v.forget, v.exempt, v.exempt_for);
+  if (io.version >= 7) io(v.confirm_unreported);
 }
 template <class Io>
 void fields(Io& io, Renew& v) {

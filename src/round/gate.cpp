@@ -58,6 +58,12 @@ bool is_gated(const Plan& plan) {
   return std::ranges::any_of(plan.steps, [](const Step& step) { return step.stage != Stage::kPreDeploy; });
 }
 
+bool has_seen_other_release(const ReleaseGate& gate, const std::set<ReleaseName>& releases) {
+  return std::ranges::any_of(gate.gone, [&](const auto& entry) { return !releases.contains(entry.first); }) ||
+         std::ranges::any_of(gate.presences.all(),
+                             [&](const auto& entry) { return !releases.contains(entry.second.release); });
+}
+
 GateView look_at_gate(const Record& record, const Round& round, Instant now) {
   GateView view;
   const std::vector<const Member*> members = speakers(record, round);
@@ -77,10 +83,14 @@ GateView look_at_gate(const Record& record, const Round& round, Instant now) {
       }
     }
   }
+  view.unconfirmed = std::ranges::any_of(members, &Member::unattended) && round.unreported_gone == Instant{} &&
+                     !has_seen_other_release(record.gate, view.tolerates) && !PLANTED(unattended_passes);
   Duration hold{0};
   for (const Member* member : members) hold = std::max(hold, member->hold);
   Instant opens = record.gate.unsure_until;
-  if (hold.count() > 0 && !PLANTED(hold_ignored)) opens = std::max(opens, quiet_since(record, view, members) + hold);
+  if (hold.count() > 0 && !PLANTED(hold_ignored)) {
+    opens = std::max(opens, std::max(quiet_since(record, view, members), round.unreported_gone) + hold);
+  }
   if (opens > now) view.opens_at = opens;
   view.unheard = record.gate.unsure_until > now;
   return view;
@@ -107,6 +117,7 @@ std::string why_not_clear(const GateView& view) {
     add("no instance of " + party.value + " ever reported which release it runs");
   }
   if (text.empty() && view.unheard) add("the daemon's store began anew, and the instances have still to report");
+  if (view.unconfirmed) add("no earlier release has reported, so old code may be running without a sidecar");
   if (text.empty() && view.opens_at) add("the hold is not over");
   return text;
 }

@@ -27,6 +27,9 @@ std::vector<Running> running(const ReleaseGate& gate);
 
 bool is_gated(const Plan& plan);
 
+// Whether an instance of any release but these has reported. If none has, old code may be running without a sidecar.
+bool has_seen_other_release(const ReleaseGate& gate, const std::set<ReleaseName>& releases);
+
 // What the gate says of `round` now, whatever its mode.
 struct GateView {
   std::set<ReleaseName> tolerates;
@@ -34,8 +37,9 @@ struct GateView {
   std::vector<PartyName> blind;     // parties that name a release, and of which no instance ever reported
   std::optional<Instant> opens_at;  // of a hold, if nothing comes back before
   bool unheard = false;             // the store began anew, and the instances are still being heard
+  bool unconfirmed = false;  // a party is unattended, no other release ever reported, and no operator has checked
 
-  [[nodiscard]] bool clear() const { return holds.empty() && blind.empty() && !opens_at; }
+  [[nodiscard]] bool clear() const { return holds.empty() && blind.empty() && !opens_at && !unconfirmed; }
 };
 GateView look_at_gate(const Record& record, const Round& round, Instant now);
 

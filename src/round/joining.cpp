@@ -108,6 +108,7 @@ Member make_member(Draft& draft, const Join& join, std::size_t has_from) {
   member.lease_until = draft.now + member.lease_ttl;
   member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
   member.hold = join.hold;
+  member.unattended = join.unattended;
   if (join.vote_for.count() > 0) member.vote_until = draft.now + join.vote_for;
   return member;
 }
@@ -144,13 +145,12 @@ std::string replaced_notice(const Round& round, const Join& join) {
 // Instances report from the release on that brings `syzygy sidecar`: of the one before it the gate sees nothing.
 std::string unseen_notice(const Record& record, const Round& round, const Join& join) {
   const ReleaseGate& gate = record.gate;
-  const auto another = [&](const ReleaseName& release) { return release != join.release; };
   const bool first_deployment = join.snapshot && join.snapshot->standing_all && join.snapshot->standing.empty();
   if (join.release.empty() || first_deployment || gate.mode != GateMode::kEnforce ||
-      gate.unsure_until != Instant{} ||  // they are still being heard
+      gate.unsure_until != Instant{} ||                         // they are still being heard
+      join.unattended || round.unreported_gone != Instant{} ||  // the gate holds, or an operator has checked
       round.state != State::kGathering || !is_gated(round.plan) || PLANTED(blindness_untold) ||
-      std::ranges::any_of(gate.gone, [&](const auto& entry) { return another(entry.first); }) ||
-      std::ranges::any_of(gate.presences.all(), [&](const auto& entry) { return another(entry.second.release); })) {
+      has_seen_other_release(gate, {join.release})) {
     return {};
   }
   return "the release gate sees no old code here, since no instance of another release ever reported: look yourself "

@@ -39,6 +39,7 @@ void forget_vote(Member& member) {
   member.absent = false;
   member.reason.clear();
   member.hold = Duration{0};
+  member.unattended = false;
 }
 
 void add_names(const Round& round, std::set<PartyName>& names) {
@@ -67,6 +68,7 @@ void keep_past(Record& record, const Round& retires) {
   Round kept = replaces ? retires : *record.past;
   const Round* other = replaces ? (record.past ? &*record.past : nullptr) : &retires;
   if (replaces) {
+    kept.unreported_gone = Instant{};
     kept.members = one_each(retires.members);
     for (Member& member : kept.members) {
       forget_vote(member);

@@ -131,6 +131,7 @@ namespace syzygy::round {
   X(gate_ignored, "17", "old code runs, and the plan that breaks it is applied") \
   X(silence_opens_gate, "gate", "an instance that fell silent is taken for gone") \
   X(blind_is_clear, "gate", "a party that never reported is taken for clear") \
+  X(unattended_passes, "gate", "an unattended run passes a gate that has never seen old code") \
   X(hold_ignored, "gate", "the hold is not waited for") \
   X(blindness_untold, "gate", "nobody hears that the gate has never seen old code") \
   X(release_unasked, "RELEASE_MISSING", "a party does not say what its plan tolerates") \

@@ -96,11 +96,12 @@ struct Member {
   Instant deadline;        // when it stops waiting by itself
   Instant declined_until;  // not elected before
   Standing standing = Standing::kLive;
-  Instant vote_until;   // its party's vote stands until then, whether its process waits or not; 0: it did not vote
-  Instant voted_since;  // without a break, for this plan and release
-  bool absent = false;  // no process waits: only the vote stands. It has no lease, and is never elected
-  std::string reason;   // of an approval
-  Duration hold{0};     // how long the gate stays shut after the last instance of another release has ended
+  Instant vote_until;       // its party's vote stands until then, whether its process waits or not; 0: it did not vote
+  Instant voted_since;      // without a break, for this plan and release
+  bool absent = false;      // no process waits: only the vote stands. It has no lease, and is never elected
+  std::string reason;       // of an approval
+  Duration hold{0};         // how long the gate stays shut after the last instance of another release has ended
+  bool unattended = false;  // no operator reads its warnings, so a gate that cannot see the old release must hold
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -217,6 +218,7 @@ struct Round {
   Instant linger_until;
   std::set<ReleaseName> tolerates;  // since it was elected, where any instance of the application ever reported
   std::string gate_opened;          // who let it pass, and why
+  Instant unreported_gone;          // when an operator confirmed that old code without a sidecar has stopped; 0: never
 
   friend bool operator==(const Round&, const Round&) = default;
 };

@@ -212,7 +212,7 @@ class Replicas:
         log = os.path.join(site.scratch.path, "older.log")
         older = Process([os.environ["SYZYGYD"], "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--store", store.url], log)
         self.assertEqual(older.wait(BOUND), 65, older.output())
-        self.assertIn("has version 6, this program reads up to 5; run the newer syzygyd that wrote it", older.output())
+        self.assertIn("has version 7, this program reads up to 6; run the newer syzygyd that wrote it", older.output())
 
     def fresh_store(self) -> Any:
         store = self.make_store()

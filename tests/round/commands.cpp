@@ -80,6 +80,7 @@ struct Printer {
     if (c.vote_for.count() > 0) out << " votes for " << c.vote_for.count();
     if (!c.release.empty()) out << " release=" << c.release.value;
     if (c.hold.count() > 0) out << " hold=" << c.hold.count();
+    if (c.unattended) out << " unattended";
     if (!c.may_apply) out << " voter";
     if (c.again) out << " again";
     if (c.checked) out << " checked";
@@ -159,6 +160,7 @@ struct Printer {
     request(c.request);
     if (c.mode) out << " mode=" << static_cast<int>(*c.mode);
     if (c.open) out << " open";
+    if (c.confirm_unreported) out << " unreported";
     out << " gone=" << c.confirm_gone << " forget=" << c.forget.value << " exempt=" << c.exempt.value << " for "
         << c.exempt_for.count();
   }
@@ -374,6 +376,7 @@ Join Chaos::join(const Record& record) {
   if (votes_ && chance(45)) join.vote_for = Duration{static_cast<std::int64_t>(1 + below(150'000))};
   if (releases_ && chance(90)) join.release = ReleaseName{chance(75) ? "v2" : "v1"};
   if (releases_ && chance(15)) join.hold = Duration{static_cast<std::int64_t>(1 + below(60'000))};
+  join.unattended = releases_ && chance(20);
   join.host = "host";
   join.fresh_round = RoundId{"r" + std::to_string(++rounds_)};
   return join;
@@ -416,6 +419,7 @@ SetGate Chaos::set_gate(const Record& record) {
   if (chance(25)) set.mode = static_cast<GateMode>(below(3));
   if (record.gate.mode != GateMode::kEnforce && chance(70)) set.mode = GateMode::kEnforce;
   set.open = chance(15);
+  set.confirm_unreported = chance(15);
   if (chance(50)) set.confirm_gone = chance(70) ? "i" + std::to_string(below(4)) : party().value;
   if (chance(10)) set.forget = party();
   if (chance(25)) set.exempt = party();

@@ -675,6 +675,7 @@ Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from) {
   seat.release = join.release;
   seat.came = now_;
   seat.hold = join.hold;
+  seat.unattended = join.unattended;
   if (join.vote_for.count() > 0) seat.vote_until = now_ + join.vote_for;
   return seat;
 }
@@ -1287,18 +1288,22 @@ bool Oracle::shut(const Game& game) const {
   }
   Duration hold{0};
   Instant last_came;
+  bool unattended = false;
   for (const PartyName& party : counted(game)) {
     const Seat& seat = *speaker(game, party);
     const bool blind = !reporters_.empty() && !reporters_.contains(party) && !exempt_.contains(party);
     if (blind && !seat.release.empty()) return true;
     hold = std::max(hold, seat.hold);
+    unattended = unattended || seat.unattended;
     last_came = std::max(last_came, seat.votes_since == Instant{} ? seat.came : seat.votes_since);
   }
   Instant last_gone;
   for (const auto& [release, when] : gone_) {
     if (!tolerated.contains(release)) last_gone = std::max(last_gone, when);
   }
+  if (last_gone == Instant{} && unattended && !game.confirmed) return true;
   if (last_gone == Instant{}) last_gone = last_came;
+  if (game.confirmed) last_gone = std::max(last_gone, *game.confirmed);
   return unsure_until_ > now_ || (hold.count() > 0 && last_gone + hold > now_);
 }
 
@@ -1363,10 +1368,12 @@ Reply Oracle::run(const SetGate& set) {
   for (Game& game : games_) {
     bool gated = game.plan.opaque && game.plan.stage != PlanStage::kPreDeploy;
     for (const Step& step : game.plan.steps) gated = gated || (!game.plan.opaque && step.stage != Stage::kPreDeploy);
-    if (!set.open || game.state != State::kGathering || !gated) continue;
-    any = game.let_pass = true;
+    if (game.state != State::kGathering || !gated) continue;
+    any = true;
+    if (set.open) game.let_pass = true;
+    if (set.confirm_unreported) game.confirmed = now_;
   }
-  if (set.open && !any) return no("NOTHING_GATED");
+  if ((set.open || set.confirm_unreported) && !any) return no("NOTHING_GATED");
   if (set.mode) mode_ = *set.mode;
   for (const std::string& id : silent) gone(id);
   if (!set.forget.empty()) {

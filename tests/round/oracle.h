@@ -50,6 +50,7 @@ class Oracle {
     Instant votes_since;
     bool absent = false;
     Duration hold{0};
+    bool unattended = false;
   };
   struct Right {  // of the elected one
     IncarnationId who;
@@ -90,6 +91,7 @@ class Oracle {
     bool retired = false;
     std::set<ReleaseName> tolerates;
     bool let_pass = false;
+    std::optional<Instant> confirmed;  // that unreported code has stopped
   };
   struct Instance {
     PartyName party;

@@ -258,6 +258,7 @@ class Story {
       join.host = "host-" + who;
       if (has("vote")) join.vote_for = Duration{millis(options["vote"])};
       if (has("hold")) join.hold = Duration{millis(options["hold"])};
+      join.unattended = has("unattended");
       join.release = ReleaseName{options["release"]};
       if (has("database")) {
         join.binding = Binding{"id-" + options["database"], "system-1", options["database"], "default"};
@@ -422,6 +423,7 @@ class Story {
       set.reason = "looked";
       if (has("mode")) set.mode = options["mode"] == "warn" ? GateMode::kWarn : GateMode::kEnforce;
       set.open = has("open");
+      set.confirm_unreported = has("unreported");
       set.confirm_gone = options["gone"];
       set.forget = PartyName{options["forget"]};
       set.exempt = PartyName{options["exempt"]};

@@ -320,6 +320,7 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
   SYZYGY_READ(hold, to_duration(request.hold(), "hold"));
   join.vote_for = vote_for;
   join.hold = hold;
+  join.unattended = request.unattended();
   return TargetCommand{request.target(), std::move(join)};
 }
 
@@ -587,6 +588,7 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
   set.forget = PartyName(request.forget());
   set.exempt = PartyName(request.exempt());
   set.exempt_for = exempt_for;
+  set.confirm_unreported = request.confirm_unreported();
   return TargetCommand{request.target(), std::move(set)};
 }
 static_assert(v1::GATE_MODE_OFF - v1::GATE_MODE_ENFORCE == static_cast<int>(round::GateMode::kOff));

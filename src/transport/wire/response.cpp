@@ -232,6 +232,7 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
   for (const PartyName& party : view.blind) message->add_blind(party.value);
   if (view.opens_at) *message->mutable_opens_at() = to_proto(*view.opens_at);
   message->set_opened_by(r.gate_opened);
+  message->set_unconfirmed(view.unconfirmed);
 }
 
 void write(const round::Record& record, const round::Round& r, Instant now, v1::Round* message) {
