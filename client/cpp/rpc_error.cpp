@@ -107,8 +107,8 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
     case grpc::StatusCode::UNIMPLEMENTED:
       out.error.reason = "NOT_SYZYGY";
       out.error.message = endpoint +
-                          " is a gRPC server but does not know this call of Syzygy: it is another service, or syzygyd "
-                          "0.1.0. Check --daemon, or upgrade syzygyd.";
+                          " does not know this call: it is a proxy without a route to syzygyd, another service, or an "
+                          "older syzygyd. Check --daemon and the proxy's routes, or upgrade syzygyd.";
       break;
     case grpc::StatusCode::UNAUTHENTICATED:
       out.error.reason = "UNAUTHENTICATED";

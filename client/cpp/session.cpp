@@ -188,6 +188,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   join_.set_voter_only(options_.voter_only || behind_);
   join_.set_fail_on_divergence(options_.fail_on_divergence);
   join_.set_again(options_.again);
+  join_.set_unattended(options_.unattended);
   if (options_.vote_for.count() > 0) *join_.mutable_vote_for() = proto_of(options_.vote_for);
   if (options_.hold.count() > 0) *join_.mutable_hold() = proto_of(options_.hold);
   join_.set_checked(pending_.checked || !looked_after_.empty());

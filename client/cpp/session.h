@@ -76,6 +76,7 @@ struct SessionOptions {
   // the caller cannot look (an opaque plan, no database), and the daemon is believed.
   std::function<Result<Arrival>(const v1::Plan&)> look;
   Duration look_patience{15'000};  // for a database that does not answer then, and a standby that lags behind
+  bool unattended = false;         // the release gate stays closed while it cannot see the previous release
 };
 
 namespace happening {

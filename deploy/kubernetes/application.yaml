@@ -121,7 +121,7 @@ spec:
             - name: syzygy-config
               mountPath: /syzygy/config
         - name: syzygy-wait
-          image: "registry.example.com/syzygy:0.1.0"
+          image: "registry.example.com/syzygy:0.2.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -173,7 +173,7 @@ spec:
               readOnly: true
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
-          image: "registry.example.com/syzygy:0.1.0"
+          image: "registry.example.com/syzygy:0.2.0"
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command:
@@ -260,7 +260,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # Jobs are immutable, so each release needs a new name.
-  name: orders-migrate-fb9b6c0097
+  name: orders-migrate-6a93aa5e45
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"
@@ -337,7 +337,7 @@ spec:
               mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
-          image: "registry.example.com/syzygy:0.1.0"
+          image: "registry.example.com/syzygy:0.2.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -492,7 +492,7 @@ spec:
                   mountPath: /syzygy/config
           containers:
             - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.1.0"
+              image: "registry.example.com/syzygy:0.2.0"
               imagePullPolicy: IfNotPresent
               workingDir: /syzygy/config
               command:
@@ -587,6 +587,7 @@ spec:
                 - "--dir=/syzygy/image/app/migrations"
                 - "--post-deploy"
                 - "--vote"
+                - "--unattended"
                 - "--quorum=3"
                 - "--hold=2h"
                 - "--timeout=60s"

@@ -45,6 +45,8 @@ struct TargetOptions {
   Duration lease{15'000};
   // URLs of physical standbys, whose locks are checked before a table is locked on the primary.
   std::vector<std::string> replicas = {};
+  // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
+  std::string password_command = {};
 };
 
 }  // namespace syzygy::migration

@@ -216,6 +216,28 @@ class VoteTest(Gated):
         wait_until("an old release is told", lambda: "newer than release v1" in late.output())
         new.stop(signal.SIGTERM)
 
+    def test_an_unattended_run_waits_for_a_confirmation_until_a_previous_release_has_reported(self) -> None:
+        site = self.site(**ALL)
+        self.assertEqual(site.alone("--to", "0002").code, 0)
+        first = self.up(site, "eu-west", "v2")
+        unattended = self.vote(site, "eu-west", "--unattended", "--timeout", "1s", quorum=1)
+        held = syzygy(*unattended)
+        self.assertEqual(held.code, 86, held.err)
+        self.assertIn("syzygy presence confirm-gone --unreported", held.err)
+        self.daemon.kill()
+        self.daemon.start()
+        self.assertEqual(syzygy(*unattended).code, 86)
+        self.assertEqual(self.presence(site, "confirm-gone", "--reason", "checked").code, 2)
+        self.assertEqual(self.presence(site, "confirm-gone", "--unreported", "--reason", "checked").code, 0)
+        applied = syzygy(*self.vote(site, "eu-west", "--unattended", quorum=1))
+        self.assertEqual((applied.code, "applied 0003_drop" in applied.err), (0, True), applied.err)
+
+        site.write(m0004_drop="ALTER TABLE users DROP COLUMN phone;")
+        self.up(site, "eu-west", "v3")
+        first.stop(signal.SIGTERM)
+        later = syzygy(*site.migrate("eu-west", "--post-deploy", "--vote", "--release", "v3", "--unattended", quorum=1))
+        self.assertEqual((later.code, "applied 0004_drop" in later.err), (0, True), later.err)
+
 
 def named(pid: int) -> str:
     with open(f"/proc/{pid}/comm") as file:

@@ -101,7 +101,7 @@ class VersionsTest(unittest.TestCase):
         self.assertIn("syzygyd 0.1.0 or older", done.stdout)
         done = self.run_with("syzygy", "vote", "--target", "voted", "--party", "dba", "--plan-hash", "5f0c62a1", "--reason", "reviewed")
         self.assertNotEqual(done.returncode, 0, done.stdout)
-        self.assertIn("or syzygyd 0.1.0", done.stdout)
+        self.assertIn("an older syzygyd", done.stdout)
 
 
 if __name__ == "__main__":

@@ -114,7 +114,11 @@ int run_command(const Context& context, const PresenceArgs& args) {
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   v1::SetGateRequest request;
   if (s.subcommand == "confirm-gone") {
+    if (args.who.empty() != args.unreported) {
+      return fail(context, kExitUsage, "confirm-gone needs either the name of an instance or party, or --unreported");
+    }
     request.set_confirm_gone(args.who);
+    request.set_confirm_unreported(args.unreported);
   } else if (s.subcommand == "forget") {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {

@@ -210,10 +210,13 @@ class Sidecar {
       if (!earlier_.empty()) earlier_.pop_back();
     } else {
       if (reported_) {
-        context_.narrator.warn("the daemon could not be told that this instance has ended" +
-                               std::string(args_.instance_file.empty()
-                                               ? "; until somebody says so it may still run for it: syzygy presence"
-                                               : "; the next one in this place tells it"));
+        const Settings& settings = context_.settings;
+        context_.narrator.warn(
+            "could not report that this instance has stopped, so the release gate counts it as running. " +
+            std::string(args_.instance_file.empty()
+                            ? "Run"
+                            : "Unless another sidecar starts with the same --instance-file, run") +
+            ": syzygy presence confirm-gone " + instance_ + " --target " + settings.target + " --reason stopped");
       }
       earlier_.insert(earlier_.begin(), instance_);
     }

@@ -140,7 +140,7 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
     if (!snapshot) return std::unexpected(snapshot.error());
     for (const AppliedStep& step : migration::applied_steps(*snapshot)) applied.push_back(step.id);
     if (dialect == Dialect::kPostgres) {
-      auto catalogue = read_catalogue(settings.database);
+      auto catalogue = read_catalogue(settings.database, settings.password_command);
       if (!catalogue) return std::unexpected(catalogue.error());
       before.database = std::move(catalogue->schema);
     }

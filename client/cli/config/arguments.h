@@ -51,6 +51,7 @@ struct PresenceArgs {
   bool end = false;
   std::string gate_mode;
   bool open_gate = false;
+  bool unreported = false;
 };
 
 struct SidecarArgs {

@@ -61,6 +61,11 @@ CLI::Option* Flags::text(const std::string& flag, std::string& value, const std:
   return keep(flag, app_->add_option(flag, value, help)->type_name("TEXT"));
 }
 
+CLI::Option* Flags::command(const std::string& flag, std::string& value, const std::string& help) {
+  commands_.insert(flag);
+  return text(flag, value, help)->type_name("COMMAND");
+}
+
 CLI::Option* Flags::one_of(const std::string& flag, std::string& value, const std::string& help,
                            const std::set<std::string>& values) {
   return keep(flag, app_->add_option(flag, value, help)->check(CLI::IsMember(values)));
@@ -118,6 +123,10 @@ std::string Flags::fill(const std::function<const char*(const std::string&)>& en
       values.emplace_back(value);
     } else if (auto told = configured(key)) {
       source = "the key " + key + " in syzygy.toml";
+      if (commands_.contains(flag)) {
+        return source + " is not allowed, because a change to the repository could then run any command. Use " + flag +
+               " or " + variable_of(key);
+      }
       values = std::move(*told);
       if (values.empty()) return source + " is neither text, a number, true or false, nor a list of texts";
     } else {
@@ -191,9 +200,15 @@ void add_vote(Flags& flags, Settings& s) {
   flags.duration("--vote-for", s.vote_for, "How long a vote stands [7d]");
   flags.duration("--hold", s.hold,
                  "Keep post-deploy steps back for so long after the last instance of an older release has ended [0]");
+  flags.yes("--unattended", s.unattended,
+            "For scheduled runs: if no earlier release has reported, hold post-deploy steps until an operator runs "
+            "syzygy presence confirm-gone --unreported");
 }
 void add_database(Flags& flags, Settings& s) {
   flags.text("--database", s.database, "postgresql://user@host/db or sqlite:///path/file.db");
+  flags.command("--password-command", s.password_command,
+                "Shell command that prints the database password, run for each new connection. Not read from "
+                "syzygy.toml");
   flags.text("--application,--app", s.application, "Which application's schema in that database")
       ->capture_default_str();
 }

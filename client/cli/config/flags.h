@@ -27,6 +27,8 @@ class Flags {
   explicit Flags(CLI::App* app) : app_(app) {}
 
   CLI::Option* text(const std::string& flag, std::string& value, const std::string& help);
+  // A shell command. syzygy.toml may not set it, because CI also reads that file from pull requests.
+  CLI::Option* command(const std::string& flag, std::string& value, const std::string& help);
   CLI::Option* one_of(const std::string& flag, std::string& value, const std::string& help,
                       const std::set<std::string>& values);
   template <class N>
@@ -55,6 +57,7 @@ class Flags {
 
   CLI::App* app_;
   std::vector<std::pair<std::string, CLI::Option*>> options_;
+  std::set<std::string> commands_;  // the flags declared by command()
 };
 
 struct Commands {

@@ -128,9 +128,10 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
     return std::pair<CLI::App*, Flags*>(sub, its);
   };
   add("list", "Who runs which release (the same as syzygy presence)");
-  add("confirm-gone", "An instance that fell silent has ended: I looked")
-      .first->add_option("who", args.who, "The instance, or a party: all of its silent ones")
-      ->required();
+  CLI::App* gone = add("confirm-gone", "Confirm that instances which do not report have stopped").first;
+  gone->add_option("who", args.who, "A silent instance, or a party for all of its silent instances");
+  gone->add_flag("--unreported", args.unreported,
+                 "Instead of a name: old code without a sidecar, for the rounds that are waiting now");
   add("forget", "A party's reports were a mistake: it counts as one that never reported")
       .first->add_option("who", args.who, "The party")
       ->required();

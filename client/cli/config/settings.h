@@ -46,9 +46,11 @@ struct Settings {
   bool vote = false;
   Duration vote_for{std::chrono::hours{24 * 7}};
   Duration hold{0};
+  bool unattended = false;
 
   // The database.
   std::string database;
+  std::string password_command;
   std::vector<std::string> replicas;  // URLs
   std::string application = "default";
   Duration lock_timeout{500};

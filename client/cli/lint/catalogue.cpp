@@ -125,9 +125,10 @@ ConstraintKind kind_of(char type) {
 
 }  // namespace
 
-Result<Catalogue> read_catalogue(const std::string& database_url) {
-  const auto address = migration::read_postgres_url(database_url, kConnectMax);
+Result<Catalogue> read_catalogue(const std::string& database_url, const std::string& password_command) {
+  auto address = migration::read_postgres_url(database_url, kConnectMax);
   if (!address) return std::unexpected(address.error());
+  address->password_command = password_command;
   const auto connected = migration::connect_postgres(*address, {});
   if (!connected) return unreachable(connected.error().words);
   const migration::PostgresConnection& connection = connected->connection;

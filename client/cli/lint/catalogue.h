@@ -14,6 +14,6 @@ struct Catalogue {
 };
 
 // Errors: kUnavailable, reason DATABASE_UNREACHABLE; the message names no password.
-Result<Catalogue> read_catalogue(const std::string& database_url);
+Result<Catalogue> read_catalogue(const std::string& database_url, const std::string& password_command);
 
 }  // namespace syzygy::cli

@@ -206,7 +206,7 @@ int run_command(const Context& context, const LintArgs& args) {
     });
     options.one_plan = true;
     if (options.dialect == Dialect::kPostgres) {
-      auto read = read_catalogue(settings.database);
+      auto read = read_catalogue(settings.database, settings.password_command);
       if (!read) return refuse(context, read.error().message);
       catalogue = std::move(*read);
       options.catalogue = &catalogue.schema;

@@ -18,6 +18,13 @@ std::string database(const std::string& url) {
   return known != nullptr && url == address::trimmed(known) ? "" : " --database URL";
 }
 
+// The command itself may contain a secret.
+std::string password_command(const std::string& command) {
+  const char* known = std::getenv("SYZYGY_PASSWORD_COMMAND");
+  return command.empty() || (known != nullptr && command == address::trimmed(known)) ? ""
+                                                                                     : " --password-command COMMAND";
+}
+
 std::string flag_text(const char* name, const std::string& value, const std::string& usual) {
   return value == usual ? "" : std::string(" ") + name + " " + for_shell(legible(value));
 }
@@ -41,7 +48,8 @@ std::string way_to_daemon(const Settings& settings) {
 
 std::string way_to_database(const Settings& settings) {
   static const Settings kDefault;
-  return database(settings.database) + flag_text("--application", settings.application, kDefault.application);
+  return database(settings.database) + password_command(settings.password_command) +
+         flag_text("--application", settings.application, kDefault.application);
 }
 
 std::string way_to_directory(const Settings& settings) {
@@ -79,18 +87,10 @@ constexpr Advised kAdvised[] = {
 
 // Where the arguments end that stand behind a command's words: flags with their values, and an id where it takes one.
 std::size_t end_of_arguments(std::string_view text, std::size_t at, bool takes_id) {
-  static constexpr std::string_view kAlone[] = {"--print",
-                                                "--pre-deploy",
-                                                "--post-deploy",
-                                                "--tls",
-                                                "--attest-stopped",
-                                                "--attest-database-gone",
-                                                "--break-glass",
-                                                "--ignore-gate",
-                                                "--insecure-token",
-                                                "--open",
-                                                "--end",
-                                                "--vote"};
+  static constexpr std::string_view kAlone[] = {
+      "--print",       "--pre-deploy",  "--post-deploy",    "--tls",  "--attest-stopped", "--attest-database-gone",
+      "--break-glass", "--ignore-gate", "--insecure-token", "--open", "--unreported",     "--end",
+      "--vote"};
   bool wants_value = false;
   while (at < text.size() && text[at] == ' ') {
     std::size_t end = at + 1;

@@ -353,8 +353,11 @@ struct Way {
                                                         : "timeout";
     out.message = "gave up after " + duration_text(settings.timeout);
     if (reached.view != nullptr) {
-      if (const v1::Round* round = find_round(*reached.view, reached.round))
-        out.message += ": " + round_line(*reached.view, *round);
+      const v1::Round* round = find_round(*reached.view, reached.round);
+      if (round != nullptr) out.message += ": " + round_line(*reached.view, *round);
+      if (out.exit_code == kExitGate && round != nullptr && round->gate().unconfirmed()) {
+        out.message += "\n" + cause_text(without_deadline(round->cause()), typed_by(settings));
+      }
       // Why, as long as it waited; its round may be over by now.
       if (out.exit_code == kExitNoQuorum || out.exit_code == kExitDisagree) {
         if (!cause.text().empty()) out.message += "\n" + cause_text(without_deadline(cause), typed_by(settings));
@@ -403,6 +406,7 @@ SessionOptions session_options(const Settings& settings) {
   options.fail_on_divergence = settings.on_divergence == "fail";
   if (settings.vote) options.vote_for = settings.vote_for;
   options.hold = settings.hold;
+  options.unattended = settings.unattended;
   char host[256] = "";
   if (::gethostname(host, sizeof(host) - 1) == 0) options.host = host;
   options.client_version = kVersion;

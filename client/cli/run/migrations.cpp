@@ -35,6 +35,7 @@ migration::TargetOptions target_options(const Context& context, Reach reach) {
   options.yield_after = settings.yield_after;
   if (settings.lease.count() > 0) options.lease = settings.lease;
   options.replicas = settings.replicas;
+  options.password_command = settings.password_command;
   options.quit = context.quit;
   if (reach == Reach::kPatiently) {
     options.reach_within = settings.connect_timeout;

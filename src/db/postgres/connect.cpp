@@ -11,8 +11,10 @@
 #include <optional>
 #include <utility>
 
+#include "address/secret_files.h"
 #include "base/name.h"
 #include "db/pacing.h"
+#include "db/postgres/password_command.h"
 
 namespace syzygy::migration {
 namespace {
@@ -98,6 +100,22 @@ std::expected<PostgresConnection, NotConnected> attempt(const std::string& conni
     if (::poll(&one, 1, static_cast<int>(kConnectTurn.count())) > 0) next = PQconnectPoll(connection.get());
   }
   return std::unexpected(read_verbose(PQerrorMessage(connection.get())));
+}
+
+// Sets the password of one host's keywords. Cloud tokens are valid for one host and user, so the command gets those.
+std::expected<void, NotConnected> fetch_password(const std::string& command, Pairs& keywords,
+                                                 const std::stop_token& quit) {
+  Pairs variables;
+  for (const auto& [keyword, variable] : {std::pair{"host", "PGHOST"}, std::pair{"port", "PGPORT"},
+                                          std::pair{"user", "PGUSER"}, std::pair{"dbname", "PGDATABASE"}}) {
+    const std::string* value = find(keywords, keyword);
+    if (value != nullptr && !value->empty()) variables.emplace_back(variable, *value);
+  }
+  auto password = run_password_command(command, variables, quit);
+  if (!password) return std::unexpected(NotConnected{"--password-command " + password.error(), "", true});
+  std::erase_if(keywords, [](const auto& pair) { return pair.first == "password"; });
+  keywords.emplace_back("password", std::move(*password));
+  return {};
 }
 
 bool is_state(std::string_view text) {
@@ -199,8 +217,14 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
 std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAddress& address,
                                                                 const std::stop_token& quit) {
   std::optional<NotConnected> first;  // of several refusals the server's own, else the first
+  const address::SecretFiles files(address.keywords);
   for (const Pairs& host : hosts_of(address.keywords)) {
     Pairs one = host;
+    if (!address.password_command.empty()) {
+      if (auto fetched = fetch_password(address.password_command, one, quit); !fetched) {
+        return std::unexpected(std::move(fetched.error()));
+      }
+    }
     const std::string* name = find(one, "host");
     std::vector<std::string> numeric = {""};
     const bool by_name = name != nullptr && !name->empty() && !name->starts_with('/') && !name->starts_with('@') &&
@@ -213,13 +237,13 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
     for (const std::string& where : numeric) {
       std::string conninfo = address::conninfo(one);
       if (!where.empty()) conninfo += address::conninfo({{"hostaddr", where}});
-      auto connection = attempt(conninfo, address.timeout, quit);
+      auto connection = attempt(conninfo + address::conninfo(files.overrides()), address.timeout, quit);
       if (connection) {
         if (!where.empty()) one.emplace_back("hostaddr", where);
         return PostgresConnected{std::move(*connection), std::move(conninfo), std::move(one)};
       }
       NotConnected why = std::move(connection.error());
-      why.words = address::without(std::move(why.words), address.secrets);
+      why.words = address::without(files.with_original_names(std::move(why.words)), address.secrets);
       if (!first || (first->state.empty() && !why.state.empty())) first = std::move(why);
       if (quit.stop_requested()) return std::unexpected(std::move(*first));
     }
@@ -238,7 +262,11 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
                    : soon            ? " is not ready: "
                                      : " refuses: ") +
                   sentence(why.words);
-  if (why.state.starts_with("28")) {
+  if (why.no_password) {
+    error.message += " Run that command in a shell: it must print only the password, and exit 0.";
+  } else if (why.state.starts_with("28") && !address.password_command.empty()) {
+    error.message += " Check the user in --database and the output of --password-command.";
+  } else if (why.state.starts_with("28")) {
     error.message +=
         " Correct the user or the password in --database: what is special in them is written as %40 and the "
         "like.";

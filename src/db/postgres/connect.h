@@ -32,12 +32,14 @@ struct PostgresAddress {
   std::vector<std::string> secrets;  // that no message may hold
   std::string place;                 // "PostgreSQL orders at db:5432", for people
   Duration timeout{10'000};          // for each server's first word
+  std::string password_command;      // see TargetOptions
 };
 Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout);
 
 struct NotConnected {
-  std::string words;  // libpq's or the server's, on one line, without secrets
-  std::string state;  // the server's SQLSTATE; "": it said nothing
+  std::string words;         // libpq's or the server's, on one line, without secrets
+  std::string state;         // the server's SQLSTATE; "": it said nothing
+  bool no_password = false;  // the password command failed, so the server was not contacted
 };
 
 struct PostgresConnected {

@@ -394,6 +394,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 Result<std::unique_ptr<Driver>> postgres_driver(const std::string& url, const TargetOptions& options) {
   auto address = read_postgres_url(url, options.connect_timeout);
   if (!address) return std::unexpected(address.error());
+  address->password_command = options.password_command;
   return std::make_unique<PostgresDriver>(std::move(*address), options);
 }
 

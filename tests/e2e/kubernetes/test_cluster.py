@@ -14,7 +14,7 @@ from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
 from tests.e2e.support.daemon import Daemon
 from tests.e2e.support.pod import Pod
 from tests.e2e.support.processes import BOUND, ScratchDirectory, listens, wait_until
-from tests.e2e.support.site import nobody
+from tests.e2e.support.site import nobody, syzygy
 from tests.e2e.support.tools import helm
 
 APPLICATION = "app.kubernetes.io/name=orders"
@@ -151,7 +151,7 @@ class ApplicationTest(ClusterTest):
         self.secrets = {"orders-database": {"url": f"sqlite://{self.database}"}}
 
     def values(self, image: str, **settings: Any) -> Manifest:
-        post_deploy = {"hold": 0, "schedule": "0 0 29 2 *", **settings.pop("postDeploy", {})}
+        post_deploy = {"hold": 0, "timeout": "2s", "schedule": "0 0 29 2 *", **settings.pop("postDeploy", {})}
         syzygy = {"regions": 1, "daemon": {"address": self.daemon.grpc, "secret": ""}, "postDeploy": post_deploy, **settings}
         return {"image": image, "replicas": 1, "syzygy": syzygy}
 
@@ -203,7 +203,12 @@ class ApplicationTest(ClusterTest):
             raise AssertionError(f"{error}\n{logs[-1:]}") from None
 
     def assert_applies(self) -> None:
-        wait_until("the column is dropped", lambda: "applied 0002_email" in self.run_cron_job())
+        """No instance reports in these tests, so the gate needs the operator's confirmation."""
+        wait_until("the CronJob votes", lambda: "confirm-gone --unreported" in self.run_cron_job())
+        self.assertTrue(self.has_email())
+        where = ("--target", "orders-prod", "--daemon", self.daemon.grpc)
+        self.assertEqual(syzygy("presence", "confirm-gone", "--unreported", *where, "--reason", "checked").code, 0)
+        self.assertIn("applied 0002_email", self.run_cron_job())
         self.assertFalse(self.has_email())
 
     def create(self, kind: str, name: str, image: str) -> None:

@@ -62,7 +62,7 @@ spec:
 {{- /* The same name for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
 {{- $hash := list .Release.Name .Chart.Name $s.target $s.party | toJson | sha256sum | trunc 10 -}}
 {{- $name := printf "%s-after-%s" (.Release.Name | trunc 24 | trimSuffix "-") $hash -}}
-{{- $args := list "--post-deploy" "--vote" -}}
+{{- $args := list "--post-deploy" "--vote" "--unattended" -}}
 {{- if $s.expect -}}
 {{- $parties := join "," $s.expect -}}
 {{- $args = concat $args (list (print "--quorum=" (splitList "," $parties | uniq | len)) (print "--expect=" $parties)) -}}
