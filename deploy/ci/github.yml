@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 env:
-  SYZYGY_IMAGE: registry.example.com/syzygy:0.1.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_IMAGE: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
   MIGRATIONS: migrations
 
 jobs:

@@ -8,7 +8,7 @@ migrations:
       changes:
         paths: ["migrations/**/*", "syzygy.toml"]
   variables:
-    SYZYGY_IMAGE: registry.example.com/syzygy:0.1.0 # docker build -t ... . in Syzygy's repository
+    SYZYGY_IMAGE: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
     MIGRATIONS: migrations
     GIT_DEPTH: "0" # --since and --base ask git where the branch began
     # The checkout belongs to another user than the one that the image runs as.
