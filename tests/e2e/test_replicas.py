@@ -229,7 +229,7 @@ class RedisReplicas(Replicas, unittest.TestCase):
         """The record's own version is what its bytes begin with; the store's has to change, too, or nobody looks."""
         script = (
             "local b = redis.call('HGET', KEYS[1], 'bytes'); local v = redis.call('HGET', KEYS[1], 'version'); "
-            "redis.call('HSET', KEYS[1], 'bytes', string.char(6) .. string.sub(b, 2), 'version', string.sub(v, 1, -2) .. (string.sub(v, -1) == '0' and '1' or '0')) "
+            "redis.call('HSET', KEYS[1], 'bytes', string.char(7) .. string.sub(b, 2), 'version', string.sub(v, 1, -2) .. (string.sub(v, -1) == '0' and '1' or '0')) "
             "return 1"
         )
         self.assertIn(":1", store.ask("EVAL", script, "1", "{syzygy}:record:" + key))
@@ -247,7 +247,7 @@ class PostgresReplicas(Replicas, unittest.TestCase):
     def bump(self, store: Any, key: str) -> None:
         with store.connect("postgres") as connection:
             connection.execute(
-                "UPDATE syzygy.record SET bytes = '\\x06' || substr(bytes, 2), counter = nextval('syzygy.counter'), commit_id = md5(commit_id)::char(16)"
+                "UPDATE syzygy.record SET bytes = '\\x07' || substr(bytes, 2), counter = nextval('syzygy.counter'), commit_id = md5(commit_id)::char(16)"
                 " WHERE key = convert_to(%s, 'UTF8')",
                 [key],
             )
