@@ -179,7 +179,7 @@ def older_image(shop: Contestant) -> Seen:
     )
     processes = [*shop.together(parties=PARTIES[:2]).values(), older.migrate(PARTIES[2])]
     result = seen(shop, processes, apply=False)
-    told = sum("at odds with" in process.output() for process in processes)
+    told = sum("plan differs from" in process.output() for process in processes)
     older.close()
     return Seen(f"{result.text}, {told} of 3 told why", result.faults)
 

@@ -36,7 +36,7 @@ def check_order(**_: Any) -> List[checks.CheckMessage]:
         return []
     return [
         checks.Warning(
-            f'INSTALLED_APPS names "{first}" before "syzygy_client": migrate is that app\'s own, and SYZYGY has no effect on it.',
+            f'INSTALLED_APPS names "{first}" before "syzygy_client": migrate is that app\'s command, so SYZYGY has no effect.',
             hint='Put "syzygy_client" first, or derive that command from syzygy_client.management.commands.migrate.Command.',
             id="syzygy_client.W001",
         )
@@ -50,5 +50,5 @@ def check_presence(**_: Any) -> List[checks.CheckMessage]:
         if found is not None:
             found.attended()
     except ConfigurationError as error:
-        return [checks.Warning(f"The release gate is not told which release runs: {error}", id="syzygy_client.W002")]
+        return [checks.Warning(f"This release cannot be reported to the release gate: {error}", id="syzygy_client.W002")]
     return []

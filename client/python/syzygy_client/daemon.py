@@ -97,8 +97,8 @@ class Daemon:
                 left = end - self.clock()
                 if left <= 0:
                     raise Unavailable(
-                        f"{what}: no Syzygy daemon answered within {patience:g} s. {trouble}. Check that syzygyd runs, that the address "
-                        f"is its HTTP one (7410 unless told otherwise), and {self.settings.named('url')}"
+                        f"{what}: no Syzygy daemon answered within {patience:g} s. {trouble}. Check that syzygyd is running, that the address "
+                        f"is its HTTP one (port 7410 by default), and {self.settings.named('url')}"
                     ) from None
                 self.note_silence(trouble)
                 jittered = max(pause * (0.5 + random.random() / 2), trouble.retry_after)
@@ -114,7 +114,7 @@ class Daemon:
             return
         self._warned_at = now
         since = f" since {now - self._silent_since:.0f} s" if now > self._silent_since else ""
-        log.warning("no Syzygy daemon answers%s, trying on. %s", since, trouble)
+        log.warning("no Syzygy daemon answers%s; retrying. %s", since, trouble)
 
     def _note_answer(self) -> None:
         self.answered = True
@@ -161,21 +161,19 @@ class Daemon:
                 self._kept = (endpoint, connection)
         except ssl.SSLCertVerificationError as error:
             raise ConfigurationError(
-                f"{endpoint}: its certificate is not trusted ({error.verify_message}). Name the CA that signed it by "
-                f"{named('ca_file')}, and use a host name that the certificate holds"
+                f"{endpoint}: its certificate is not trusted ({error.verify_message}). Set the CA that signed it with "
+                f"{named('ca_file')}, and use a host name that is in the certificate"
             ) from None
         except ssl.SSLError as error:
-            hint = (
-                ": it does not seem to speak TLS, try http://" if error.reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE") else ""
-            )
+            hint = ": the server may not use TLS; try http://" if error.reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE") else ""
             raise Trouble(f"TLS failed ({error.reason or 'connection ended'}){hint}") from None
         except http.client.RemoteDisconnected:
             raise Trouble("it closed the connection without an answer") from None
         except (http.client.HTTPException, UnicodeError) as error:
-            hint = "no HTTP answer; is this the daemon's gRPC port, or one that wants https://?"
+            hint = "no HTTP answer; check that this is not the daemon's gRPC port, and whether it needs https://"
             raise Trouble(f"{hint} ({type(error).__name__})") from None
         except ConnectionResetError as error:
-            raise Trouble(f"{error.strerror}{'' if endpoint.tls else '; if the daemon wants TLS, write https://'}") from None
+            raise Trouble(f"{error.strerror}{'' if endpoint.tls else '; if the daemon uses TLS, use https://'}") from None
         except OSError as error:  # refused, timed out, unknown host
             raise Trouble(error.strerror or str(error) or type(error).__name__) from None
         finally:
@@ -208,10 +206,10 @@ class Daemon:
                 token = file.read(8192).strip()
         except OSError as error:
             raise ConfigurationError(
-                f"the token file {name!r} cannot be read: {error.strerror}. It is named by {self.settings.named('token_file')}"
+                f"the token file {name!r} cannot be read: {error.strerror}. Check {self.settings.named('token_file')}"
             ) from None
         if not token or any(byte <= 0x20 or byte >= 0x7F for byte in token):
-            raise ConfigurationError(f"the token file {name!r} must hold one line of printable ASCII without spaces: the token")
+            raise ConfigurationError(f"the token file {name!r} must contain only the token, as one line of printable ASCII without spaces")
         return token.decode("ascii")
 
 
@@ -222,7 +220,7 @@ def segment(name: str) -> str:
 
 def no_answer(endpoint: Endpoint, about: str, content: bytes) -> Refused:
     return Refused(
-        f"{endpoint} answered something that is no answer {about}: {printable(content[:200].decode('utf-8', 'replace'))!r}. Is this "
+        f"{endpoint} sent an invalid answer {about}: {printable(content[:200].decode('utf-8', 'replace'))!r}. Is this "
         "a Syzygy daemon, of this package's version or later?"
     )
 
@@ -237,7 +235,7 @@ def _tls_context(settings: Settings) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=settings.ca_file)
     except (OSError, ssl.SSLError) as error:
         raise ConfigurationError(
-            f"the CA file {settings.ca_file!r} cannot be used: {error.strerror or 'it holds no certificate in PEM form'}. It is named by "
+            f"the CA file {settings.ca_file!r} cannot be used: {error.strerror or 'it contains no certificate in PEM form'}. Check "
             f"{settings.named('ca_file')}"
         ) from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -248,11 +246,9 @@ def _tls_context(settings: Settings) -> ssl.SSLContext:
         context.load_cert_chain(settings.cert_file, settings.key_file, password="")
     except (OSError, ssl.SSLError) as error:
         files = settings.cert_file if settings.key_file is None else f"{settings.cert_file} with the key {settings.key_file}"
-        why = (
-            "they are not a certificate and its key, without a password, in PEM form" if isinstance(error, ssl.SSLError) else error.strerror
-        )
+        why = "expected a certificate and its unencrypted key in PEM form" if isinstance(error, ssl.SSLError) else error.strerror
         raise ConfigurationError(
-            f"the certificate {files} cannot be used: {why}. It is named by {settings.named('cert_file')} and {settings.named('key_file')}"
+            f"the certificate {files} cannot be used: {why}. Check {settings.named('cert_file')} and {settings.named('key_file')}"
         ) from None
     return context
 
@@ -277,7 +273,7 @@ def _refusal(endpoint: Endpoint, response: http.client.HTTPResponse, text: bytes
     if status in (401, 403) and not token:
         detail += f". Name a token by {token_setting}"
     if not known and status not in (401, 403):
-        detail += ", without saying why. Is this the HTTP address of a Syzygy daemon?"
+        detail += ", with no explanation. Is this the HTTP address of a Syzygy daemon?"
     return Refused(f"{endpoint}: {detail}", reason, status)
 
 

@@ -367,7 +367,7 @@ class Postgres(Database):
         ours = raw.info.backend_pid  # as libpq was told when it connected: a pooler answers that itself
         if ours == self.session():
             return ""
-        return "a pooler stands between this process and the server, so that a lock of the session cannot be held"
+        return "the connection goes through a pooler, which cannot hold a session lock"
 
     def session(self) -> int:
         return int(self.execute("select pg_catalog.pg_backend_pid()")[0][0])

@@ -171,7 +171,7 @@ class Run:
         """Runs one migration. `skip` goes on from one that turned out to be committed when its connection was lost."""
         known = self._steps.get(str(migration))
         if known is None:
-            raise Changed(f"{migration} is not what was planned: the database has changed meanwhile")
+            raise Changed(f"{migration} is not in the plan, because the database changed after planning")
         index, step = known
         self.at = step.id
         self._tell(index, step.id, "")
@@ -249,10 +249,10 @@ class Run:
             raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: nobody knows how far it came") from error
         if losses > LOSSES_MAX:
             raise error
-        self._warn(f"the connection to the database was lost during {step.id}; finding out what became of it")
+        self._warn(f"the connection to the database was lost during {step.id}; checking whether it was committed")
         if self._settled(step):
             if guard.recorded is None:
-                raise Changed(f"another process has run {step.id} meanwhile")
+                raise Changed(f"another process has already run {step.id}")
             return True
         own = self._target.database.connection
         others = [one.alias for one in connections.all(initialized_only=True) if one is not own and one.connection is not None]
@@ -265,7 +265,7 @@ class Run:
         """Was it committed before the connection was lost?"""
         snapshot = self._target.await_end(self._claim, SETTLE_SECONDS)
         if snapshot is None:
-            raise Changed("the database did not come back, or another process has claimed it")
+            raise Changed("the database is still unreachable, or another process has taken over")
         return snapshot.stands(step.id) == (step.direction == UP)
 
     def why(self, error: BaseException) -> str:

@@ -119,13 +119,12 @@ class Target:
                 # An object that another process has just made, or a lock that it holds: look again.
                 if time.monotonic() > until or not (is_lock_timeout(error) or is_made_already(error)):
                     raise RoundEnded(
-                        f"{self.describe()}: the tables that Syzygy keeps there cannot be made or brought up to date: {words_of(error)}"
-                        f"{self._db.grant(error)}",
+                        f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}{self._db.grant(error)}",
                         EXIT_DATABASE,
                     ) from error
             if time.monotonic() > until:
                 raise RoundEnded(
-                    f"{self.describe()}: another process has been creating the tables that Syzygy keeps there for too long", EXIT_DATABASE
+                    f"{self.describe()}: timed out waiting for another process to create Syzygy's tables; rerun this command", EXIT_DATABASE
                 )
             time.sleep(0.02)
 
@@ -150,9 +149,9 @@ class Target:
     def refuse_other_name(self, bears: str) -> None:
         if bears and bears != self._target:
             raise RoundEnded(
-                f"{self.describe()} is the target {bears}, and not {self._target}: two names for one database would let two appliers in. Say "
-                f'SYZYGY = {{"target": "{bears}"}}; or give another "application", if these are another application\'s migrations; or, if the target '
-                f'was renamed or this database is a copy: syzygy target rebind {self._target} --database URL --reason "..."',
+                f"{self.describe()} is the target {bears}, and not {self._target}: a second name would allow two appliers at once. Set "
+                f'SYZYGY = {{"target": "{bears}"}}. For another application\'s migrations, set a different "application". If the target '
+                f'was renamed or this database is a copy, run: syzygy target rebind {self._target} --database URL --reason "..."',
                 EXIT_DISAGREE,
             )
 
@@ -212,7 +211,7 @@ class Target:
         with self._db.writing():
             fence = self._ledger.fence(self._db.row_lock(True))
             if fence is None:
-                raise SyzygyError(f"{self.describe()}: the row of the fence is missing: the tables that Syzygy keeps there were removed")
+                raise SyzygyError(f"{self.describe()}: the fence row is missing, because Syzygy's tables were removed; rerun this command")
             self.refuse_other_name(fence.target)
             if not self._db.step_lock_free(exclusive=False):
                 return None
@@ -310,7 +309,7 @@ class Target:
         began = time.monotonic()
         while not self._db.try_step_lock():
             if patience is not None and time.monotonic() > began + patience:
-                raise Changed("a break-glass run has taken the database")
+                raise Changed("a break-glass run has taken over")
             self._tell_blocked(False)
             time.sleep(POLL_SECONDS)
 
@@ -396,7 +395,7 @@ class Target:
                 raise Busy from error
             raise
         if fence is None:
-            raise Changed("the row of the fence is gone: the tables that Syzygy keeps were removed")
+            raise Changed("the fence row is missing, because Syzygy's tables were removed")
         if claim is not None and (fence.claim.token, fence.claim.incarnation) != (claim.token, claim.incarnation):
             raise FencedOut(fence.claim.token)
         self._db.present(str(fence.claim.token), fence.claim.incarnation)
@@ -409,7 +408,7 @@ class Target:
         recorder = MigrationRecorder(self._db.connection)
         recorded = {name for name in (names[0], *names[1]) if recorder.migration_qs.filter(app=name[0], name=name[1]).exists()}
         if _stands(names, recorded) == (step.direction == UP):
-            raise Changed(f"{step.id} has been {'applied' if step.direction == UP else 'reverted'} meanwhile")
+            raise Changed(f"{step.id} has been {'applied' if step.direction == UP else 'reverted'} by another process")
         if mark is not None and not mark.ended and not fake:  # --fake is how somebody says that it is done
             raise Unfinished(left_unfinished(mark))
 
@@ -422,8 +421,8 @@ def _stands(names: Tuple[Name, Tuple[Name, ...]], recorded: AbstractSet[Name]) -
 
 def left_unfinished(mark: Begun) -> str:
     return (
-        f"{mark.step} runs outside a transaction; {'round ' + mark.round if mark.round else 'another migrate'} began it, and nobody knows how far "
-        f"it came. Look at the database. If it is done: manage.py migrate --fake {' '.join(mark.step.split('.', 1))}; if it may run again: "
+        f"{mark.step} runs outside a transaction; {'round ' + mark.round if mark.round else 'another migrate'} began it, and its outcome is unknown. "
+        f"Inspect the database. If the migration is complete, run: manage.py migrate --fake {' '.join(mark.step.split('.', 1))}; if it is safe to repeat, run: "
         f'syzygy history repair {mark.step} --database URL --reason "..."'
     )
 

@@ -42,8 +42,8 @@ class Ledger:
         version = int(rows[0][0]) if rows else 0
         if version > LAYOUT:
             raise SyzygyError(
-                f"{self._db.describe()}: the tables that Syzygy keeps there have version {version}, and this package knows versions up to "
-                f"{LAYOUT}: a newer one has been here, upgrade syzygy-client"
+                f"{self._db.describe()}: Syzygy's tables have version {version}, but this package supports versions up to "
+                f"{LAYOUT}; upgrade syzygy-client"
             )
         return version
 

@@ -6,7 +6,7 @@ from django.db.migrations.operations.base import Operation
 
 
 class IgnoreMigration(Operation):
-    """``IgnoreMigration("the table has 40 rows")``: syzygylint says nothing of this migration. That of django-migration-linter is heeded, too."""
+    """``IgnoreMigration("the table has 40 rows")``: Exclude this migration from syzygylint. That of django-migration-linter is heeded, too."""
 
     reversible = True
     reduces_to_sql = False
@@ -25,4 +25,4 @@ class IgnoreMigration(Operation):
         """There is nothing to do."""
 
     def describe(self) -> str:
-        return "syzygylint says nothing of this migration" + (f": {self.because}" if self.because else "")
+        return "Exclude this migration from syzygylint" + (f": {self.because}" if self.because else "")

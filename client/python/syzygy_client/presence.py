@@ -149,7 +149,7 @@ class Place:
         handle = os.open(self._path(name), os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW | flags, 0o600)
         if self._ours_only and os.fstat(handle).st_uid != os.geteuid():
             os.close(handle)
-            raise PermissionError("it is another user's")
+            raise PermissionError("it belongs to another user")
         return handle
 
     def _path(self, name: str) -> str:
@@ -287,7 +287,7 @@ class Presence:
             wait = REFUSED_SECONDS
         else:
             if self._complained:
-                log.info("the daemon is told again that release %s runs here", self._rounds.release)
+                log.info("release %s is being reported to the daemon again", self._rounds.release)
             self._silent_since, self._pause, self._complained = None, PAUSE_SECONDS[0], False
         if place is not None:
             place.promise(wait * 1.5)
@@ -304,7 +304,7 @@ class Presence:
             self._place = None
             if self._rounds.instance_file:
                 named = self._rounds.link.named("instance_file")
-                log.warning("%s cannot be used, so each process tells for itself that it runs: %s", named, error)
+                log.warning("%s cannot be used, so each process reports separately: %s", named, error)
         self._instance = uuid.uuid4().hex
 
     def _find_place(self) -> Place:
@@ -349,7 +349,9 @@ class Presence:
         if not self._complained:
             self._complained = True
             log.warning(
-                "no daemon is told that release %s runs here; the application goes on, and so do the tries. %s", self._rounds.release, why
+                "could not report release %s to the daemon; the application continues, and the report is retried. %s",
+                self._rounds.release,
+                why,
             )
 
 
@@ -393,7 +395,7 @@ def _left_to_workers(start: Callable[[], None]) -> bool:
         return False
     options = {key.decode() if isinstance(key, bytes) else key for key in uwsgi.opt}
     if tuple(uwsgi.version_info[:3]) < (2, 0, 27) and not options & {"enable-threads", "threads"}:
-        log.warning("nobody is told which release runs here: this uWSGI runs threads only with enable-threads")
+        log.warning("this release is not reported to the daemon: set enable-threads in uWSGI")
         return True
     if uwsgi.worker_id() != 0:
         return False
@@ -420,7 +422,7 @@ def _begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
             return
         _presence = Presence(found)
     except SyzygyError as error:
-        log.warning("nobody is told which release runs here: %s", error)
+        log.warning("this release is not reported to the daemon: %s", error)
         return
     atexit.register(_presence.leave)
     _leave_with_uvicorn(_presence.leave)

@@ -110,7 +110,7 @@ def _end_of_run(view: Message, me: Self) -> Optional[Stop]:
         return None
     gone = state_of(one) not in IN_HAND or number(one.get("applier") or {}, "token") > me.running
     if gone or (state_of(one) == RECOVERING and not me.fenced):
-        return Stop(f"the right to apply under token {me.running} is gone")
+        return Stop(f"token {me.running} is no longer valid")
     if one.get("severReason"):
         return Stop(f"the round was severed: {printable(str(one['severReason']))}")
     return None
@@ -164,7 +164,11 @@ def round_line(view: Message, one: Message) -> str:
     if state == ELECTED:
         settling = (one.get("applier") or {}).get("settling")
         note = (one.get("progress") or {}).get("note")
-        return f"{party} was elected" + (" to look how the lost run ended" if settling else "") + (f"; {printable(note)}" if note else "")
+        return (
+            f"{party} was elected"
+            + (" to determine the outcome of the lost run" if settling else "")
+            + (f"; {printable(note)}" if note else "")
+        )
     if state == APPLYING:
         return f"{party} applies{_step(one)}" + (f"; severed ({printable(one['severReason'])})" if one.get("severReason") else "")
     if state == RECOVERING:
@@ -198,7 +202,7 @@ def outcome_line(one: Message) -> str:
     elif state == FAILED:
         line = f"failed{by}" + (f" at step {printable(outcome['failedStep'])}" if outcome.get("failedStep") else "")
     elif state == INDETERMINATE:
-        line = f"indeterminate: nobody knows how the run{by} ended"
+        line = f"indeterminate: the outcome of the run{by} is unknown"
     else:
         line = state.lower()
     return line + (f": {printable(outcome['message'])}" if outcome.get("message") else "")
@@ -212,7 +216,9 @@ def _gathering(view: Message, one: Message) -> str:
     if missing or len(here) < needed:
         line += f"; missing {', '.join(map(printable, missing)) or needed - len(here)}"
     for other in one.get("diverged", []):
-        line += f"; at odds with {', '.join(map(printable, other.get('otherParties', [])))}: {printable(other.get('firstDifference', ''))}"
+        line += (
+            f"; plan differs from {', '.join(map(printable, other.get('otherParties', [])))}: {printable(other.get('firstDifference', ''))}"
+        )
     visitors = [
         printable(str(v.get("party"))) + (f" (knows up to {printable(v['lastStep'])})" if v.get("lastStep") else "")
         for v in view.get("visits", [])

@@ -26,7 +26,7 @@ REPORT_SECONDS = 600.0  # for a report over an outage of the daemon
 HURRIED_SECONDS = 10.0  # the same once this process was told to stop
 QUIET_SECONDS = 60.0  # CI systems kill silent jobs
 VOTES_UNKNOWN = (
-    "the daemon is older than this package, and knows no votes: nobody would count this party once its process has ended. Upgrade syzygyd, or wait "
+    "the daemon is older than this package, and does not support votes. Upgrade syzygyd, or run all clusters "
     "together without --vote and --hold"
 )
 
@@ -155,7 +155,7 @@ class Session:
             if self._gathers(view) and now() >= self._reread_at:
                 self._reread_at = now() + REREAD_SECONDS
                 if self._changed():
-                    self.leave("what is pending here has changed")
+                    self.leave("the pending migrations have changed")
                     continue
             self._watch(view)
 
@@ -206,7 +206,7 @@ class Session:
         try:
             _, answer = self._daemon.ask(f"{self._base}/join", self._join_request(pending), patience=LEAVE_SECONDS)
         except Trouble as trouble:
-            self._warn(f"nothing is pending here; the daemon could not be told: {trouble}")
+            self._warn(f"no migration is pending; could not report that to the daemon: {trouble}")
             return Applied("nothing to do: no migration is pending", nothing_pending=True)
         return self._joined_with(answer, sent_at)
 
@@ -250,7 +250,9 @@ class Session:
     def join_again(self, after: Applied) -> None:
         """That success is not this database's: it was restored or made anew since. What this process remembers names that round."""
         if now() >= self._deadline:
-            raise RoundEnded(f"{after.text}; but not in this database, and the daemon opens no other round yet", rules.EXIT_ELSEWHERE)
+            raise RoundEnded(
+                f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round", rules.EXIT_ELSEWHERE
+            )
         self._looked, self._member = True, False
         time.sleep(1.0)
 
@@ -261,7 +263,7 @@ class Session:
             self.me.running_round, self.me.fenced, self._confirmed = claim.round, False, False
             self._renew_at = 0.0  # the next renewal names the token
             self._lock.notify_all()
-        self._say("elected to look how the lost run ended" if claim.settle else "elected: this process applies")
+        self._say("elected to determine the outcome of the lost run" if claim.settle else "elected: this process applies")
         return Elected(claim.token, claim.settle, claim.round, Plan.from_json(one.get("plan") or {}), one.get("recovery", False) is True)
 
     def _finish(self, view: Message, finish: rules.Finish) -> Applied:
@@ -295,11 +297,13 @@ class Session:
         if code == rules.EXIT_NO_QUORUM and self._at_odds:
             code, text = rules.EXIT_DISAGREE, f"{text}; before that: {self._at_odds}"
         if code == rules.EXIT_INDETERMINATE:
-            text += f": a round of this target is INDETERMINATE, and nothing goes on before somebody has looked; see syzygy status --target {self._target}"
+            text += (
+                f": a round of this target is INDETERMINATE and must be resolved by an operator; see syzygy status --target {self._target}"
+            )
         if not reached:
             text += "; no daemon answers"
         if "voteFor" in self._about and code in (rules.EXIT_GATE, rules.EXIT_NO_QUORUM):
-            text += ". The vote stands: the next migrate of this target applies once nothing holds it back"
+            text += ". The vote is recorded; rerun this command later to apply the migrations"
         self.leave("its time to wait is over")
         raise RoundEnded(text, code)
 
@@ -330,7 +334,7 @@ class Session:
         if one.get("diverged"):
             self._at_odds = line
         if view.get("resync"):
-            line = f"the daemon's store went back in time, or began anew ({printable(view['resync'].get('why', ''))}): nothing is granted for a while"
+            line = f"the daemon's store was restored or reset ({printable(view['resync'].get('why', ''))}); waiting while it resynchronises"
         if line != self._told or now() - self._told_at >= QUIET_SECONDS:
             self._told, self._told_at = line, now()
             self._say(line)
@@ -344,7 +348,7 @@ class Session:
         try:
             answer = self._deliver("confirm", body, "could not confirm the claim", REPORT_SECONDS)
         except Refused as refused:
-            self._warn(f"the claim was not taken: {refused}")
+            self._warn(f"the daemon refused the claim: {refused}")
             answer = {}
         with self._lock:
             self._merge(answer.get("target") or {})
@@ -374,7 +378,7 @@ class Session:
         if memory:
             body["memory"] = memory
         try:
-            answer = self._deliver("report", body, "how the run ended could not be told", REPORT_SECONDS)
+            answer = self._deliver("report", body, "could not report the outcome of the run", REPORT_SECONDS)
         finally:
             with self._lock:
                 self.me.running, self._progress = 0, None
@@ -389,7 +393,7 @@ class Session:
         try:
             self._daemon.ask(f"{self._base}/leave", body, patience=LEAVE_SECONDS)
         except (Trouble, SyzygyError) as error:
-            self._warn(f"left; the daemon could not be told, so the lease has to run out: {error}")
+            self._warn(f"could not leave the round, so the other parties wait for the lease to expire: {error}")
 
     def close(self) -> None:
         """Acknowledges a failure that was told, leaves what it still waits for, and ends the thread."""
@@ -481,7 +485,7 @@ class Session:
                 self._unknown = self._unknown or (isinstance(error, Refused) and error.status in (404, 409))
                 unfenced = self._confirmed and token != 0 and token == self.me.running and not self.me.fenced
                 lost = unfenced and now() >= self._lease_until
-            return min(pause * 2, BACKOFF_SECONDS[1]), "the lease is over, and no fence guards this run" if lost else ""
+            return min(pause * 2, BACKOFF_SECONDS[1]), "the lease has expired, and this run is not fenced" if lost else ""
         with self._lock:
             self._set_lease(sent_at, answer)
             running = token != 0 and token == self.me.running

@@ -150,10 +150,10 @@ class RoundSettings:
     def attended(self) -> Tuple[str, ...]:
         """The targets whose release gates want to know what runs. Raises :class:`ConfigurationError` where they could not be told."""
         if not self.link.party:
-            raise ConfigurationError(f"{self.link.named('party')} is missing: it is this cluster's stable name, e.g. eu-west")
+            raise ConfigurationError(f"{self.link.named('party')} is missing: set it to this cluster's stable name, e.g. eu-west")
         if not self.release:
             raise ConfigurationError(
-                f"{self.link.named('release')} is missing: it is what this image calls itself, e.g. v42, as migrate --release says it"
+                f"{self.link.named('release')} is missing: set it to the name that migrate --release uses for this image, e.g. v42"
             )
         return tuple(dict.fromkeys(self.targets.values()))
 
@@ -166,8 +166,8 @@ class _Source:
         known = OPTIONS[source]
         unknown = sorted(str(name) for name in options if name not in known)
         if unknown:  # names only: a value may be a secret
-            hint = "; a token is given as a file, by token_file" if any("token" in name for name in unknown) else ""
-            raise ConfigurationError(f"{source}: unknown option {', '.join(unknown)} (there are: {', '.join(known)}){hint}")
+            hint = "; pass the token in a file, with token_file" if any("token" in name for name in unknown) else ""
+            raise ConfigurationError(f"{source}: unknown option {', '.join(unknown)} (valid options: {', '.join(known)}){hint}")
 
     def named(self, name: str) -> str:
         return _named(self._source, name)
@@ -182,9 +182,9 @@ class _Source:
 
     def checked(self, name: str, value: object) -> str:
         if not isinstance(value, str) or not value.strip():
-            raise ConfigurationError(f"{self.named(name)} must be text that is not empty, not {value!r}")
+            raise ConfigurationError(f"{self.named(name)} must be a non-empty string, not {value!r}")
         if not value.strip().isprintable():
-            raise ConfigurationError(f"{self.named(name)} must not hold control characters: {value!r}")
+            raise ConfigurationError(f"{self.named(name)} must not contain control characters: {value!r}")
         return value.strip()
 
     def flag(self, name: str) -> bool:
@@ -206,13 +206,11 @@ class _Source:
             for endpoint in endpoints:
                 if not endpoint.tls and not endpoint.on_loopback():
                     raise ConfigurationError(
-                        f"the token would travel to {endpoint} in plain text: use https://, or set {self.named('insecure_token')} to "
-                        "true if that network may see it"
+                        f"the token would be sent to {endpoint} in plain text: use https://, or set {self.named('insecure_token')} to "
+                        "true if the network is trusted"
                     )
         if self.text("key_file") and not self.text("cert_file"):
-            raise ConfigurationError(
-                f"{self.named('key_file')} needs the certificate that the key is for: name it by {self.named('cert_file')}"
-            )
+            raise ConfigurationError(f"{self.named('key_file')} needs the matching certificate: set {self.named('cert_file')}")
         return Settings(
             endpoints=endpoints,
             prefix=prefix,
@@ -249,8 +247,7 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
         targets = {"": source.checked("target", given)}
     if not targets:
         raise ConfigurationError(
-            f"{source.named('target')} is missing: it is the name that all clusters share for the database that they migrate, e.g. "
-            '"target": "orders-prod"'
+            f'{source.named("target")} is missing: set it to the name that all clusters use for this database, e.g. "target": "orders-prod"'
         )
     on_blocked = source.text("on_blocked") or RoundSettings.on_blocked
     if on_blocked not in ("wait", "terminate"):
@@ -275,22 +272,22 @@ def _named(source: str, name: str) -> str:
 def _endpoints(named: str, urls: str) -> Tuple[Endpoint, ...]:
     endpoints = tuple(_endpoint(named, url.strip()) for url in urls.split(",") if url.strip())
     if not endpoints:
-        raise ConfigurationError(f"{named} names no daemon: give its HTTP address, e.g. {DEFAULT_URL}")
+        raise ConfigurationError(f"{named} is empty: set it to the daemon's HTTP address, e.g. {DEFAULT_URL}")
     return endpoints
 
 
 def _endpoint(named: str, url: str) -> Endpoint:
     if "@" in url:  # not echoed: what stands before the @ may be a password
-        raise ConfigurationError(f"{named} must not hold a user name or password: give a token by token_file")
+        raise ConfigurationError(f"{named} must not contain a user name or password: use token_file")
     try:
         parts = urlsplit(url)
         port = parts.port
     except ValueError as error:
         raise ConfigurationError(f"{named}: {url!r} is no address: {error}") from None
     if parts.scheme not in ("http", "https") or not parts.hostname:
-        raise ConfigurationError(f"{named}: {url!r} is no address such as {DEFAULT_URL} or https://syzygy.example:7410")
+        raise ConfigurationError(f"{named}: {url!r} is not a valid address; expected one like {DEFAULT_URL} or https://syzygy.example:7410")
     if port == 0:
-        raise ConfigurationError(f"{named}: {url!r} has port 0, at which nobody answers")
+        raise ConfigurationError(f"{named}: {url!r} has port 0; use the daemon's HTTP port")
     if parts.query or parts.fragment or " " in url or not parts.path.isascii():
         raise ConfigurationError(f"{named}: {url!r} must end with the port or a plain path, without ?, # and spaces")
     return Endpoint(parts.scheme == "https", parts.hostname, 7410 if port is None else port, parts.path.rstrip("/"))

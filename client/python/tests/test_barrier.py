@@ -217,7 +217,7 @@ class RefusalTest(BarrierTest):
         deep = b"[" * 100000
         for body in (b"", b"null", b"[]", b"{}", b"\xff\xfe", long, deep, b'{"generation":{},"state":"BARRIER_STATE_OPEN"}'):
             error = self.refused(Reply(200, body))
-            self.assertIn("no answer about a barrier", str(error))
+            self.assertIn("invalid answer about a barrier", str(error))
             self.assertLess(len(str(error)), 1200)
         self.refused(barrier("SOMETHING_NEW"))
         self.refused(barrier("OPEN", generation=0))

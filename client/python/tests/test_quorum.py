@@ -51,7 +51,7 @@ class QuorumTest(unittest.TestCase):
             quorum.poll("ns", 3)
 
     def test_a_poll_without_a_join(self) -> None:
-        with self.assertRaisesRegex(SyzygyError, "without a join"):
+        with self.assertRaisesRegex(SyzygyError, "before join"):
             self.backend().poll("ns", 3)
 
     def test_a_thread_that_joined_nothing_asks_for_the_process(self) -> None:

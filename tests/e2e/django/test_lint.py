@@ -387,7 +387,7 @@ class LintTest(unittest.TestCase):
         done = subprocess.run(command, cwd=project, env=env, capture_output=True, text=True)
         self.assertIn("0002_more.py", os.listdir(os.path.join(project, "shop", "migrations")), done.stdout + done.stderr)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("they are kept", done.stderr)
+        self.assertIn("were kept", done.stderr)
 
     def test_only_what_changed_since_or_is_not_applied(self) -> None:
         project = self.project("sqlite", m0002_less='RenameField("Order", "note", "text")')
@@ -476,7 +476,7 @@ class LintTest(unittest.TestCase):
             (("nothing",), {}, "nothing names no migration"),
             ((), {"SYZYGY": "/nowhere/syzygy"}, "/nowhere/syzygy is not there"),
             (("--severity", "no-rule=off"), {}, 'there is no rule "no-rule"'),
-            (("--unapplied",), {}, "what is applied stands in the database default"),
+            (("--unapplied",), {}, "could not read the applied migrations from the database default"),
             (("--baseline", "none.txt"), {}, "none.txt: No such file"),
         ):
             done = self.lint(project, *arguments, **environment)

@@ -273,7 +273,7 @@ class PresenceTest(unittest.TestCase):
     def test_without_a_daemon_it_starts_and_ends_as_always_and_says_so_once(self) -> None:
         began = time.monotonic()
         master = self.gunicorn(SYZYGY_URL=f"http://127.0.0.1:{free_port()}", END_SECONDS="1")
-        wait_until("it says so", lambda: "no daemon is told that release v42 runs here" in master.output())
+        wait_until("it says so", lambda: "could not report release v42" in master.output())
         stopped = time.monotonic()
         master.stop(signal.SIGTERM)
         self.assertLess(time.monotonic() - stopped, 5 * SLOWNESS, f"started {stopped - began:.1f} s before")

@@ -352,7 +352,7 @@ class RoundsTest(unittest.TestCase):
         shop.database = os.path.join(shop.scratch.path, "shop.sqlite")
         shop.write("shop/models.py", ANOTHER_VENDOR)
         self.ended(shop, [shop.migrate("eu-west", quorum=0)])
-        self.assertIn("no fence guards these migrations", shop.said())
+        self.assertIn("these migrations run unfenced", shop.said())
 
     def test_hosts_of_other_names_meet_at_a_barrier_whatever_the_database(self) -> None:
         for vendor in ("", ANOTHER_VENDOR):
@@ -397,7 +397,7 @@ class RoundsTest(unittest.TestCase):
         )
         waiting = shop.together("--quorum-timeout", "6", parties=PARTIES[:2])
         other = older.migrate(PARTIES[2], "--quorum-timeout", "6")
-        shop.waits(waiting["eu-west"], "at odds with ap-south")
+        shop.waits(waiting["eu-west"], "plan differs from ap-south")
         self.ended(shop, [*waiting.values(), other], 82)
         self.assertIn("shop.0004_less", waiting["us-east"].output())
         shop.step("0002_fill", FILL + ", " + FILL, "0001_initial")

@@ -2,39 +2,37 @@
 
 from typing import Dict, NamedTuple, Tuple
 
-_CONCURRENTLY = "In a migration of its own with atomic = False: django.contrib.postgres.operations."
+_CONCURRENTLY = "In a separate migration with atomic = False, use django.contrib.postgres.operations."
 _NOT_NULL = (
-    "Step by step: AddField with null=True, and code that fills it; a RunPython that fills the old rows in batches, with atomic = False; then "
+    "Add the field with null=True and deploy code that fills it. Backfill old rows in batches (RunPython, atomic = False). Then run "
     "AlterField to null=False, after the deployment."
 )
-_NEW_COLUMN = (
-    "Give the field db_default=… (Django 5.0 or later): old code, which does not name the column, then gets that value. Or null=True."
-)
+_NEW_COLUMN = "Give the field db_default=… (Django 5.0 or later): inserts by old code then get that value. Or use null=True."
 _CONSTRAINT = (
-    "AddConstraintNotValid from django.contrib.postgres.operations, after the deployment, and ValidateConstraint in a migration of its own."
+    "AddConstraintNotValid from django.contrib.postgres.operations, after the deployment, and ValidateConstraint in a separate migration."
 )
 _FOREIGN_KEY = (
-    "Add the field with db_constraint=False. Where the database is to check it: RunSQL with ADD CONSTRAINT … FOREIGN KEY … NOT VALID, and VALIDATE "
-    "CONSTRAINT in a migration of its own."
+    "Add the field with db_constraint=False. To have the database enforce it, use RunSQL with ADD CONSTRAINT … FOREIGN KEY … NOT VALID, and VALIDATE "
+    "CONSTRAINT in a separate migration."
 )
-_AFTER = "Let it run after the deployment, in a release whose code does not use it any more: in a migration with stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
-_RETYPE = "Add a new field beside it, let the code write both, fill the old rows in batches (RunPython, atomic = False), read the new one, then remove the old one."
+_AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
+_RETYPE = "Add a new field, write to both, backfill old rows in batches (RunPython, atomic = False), switch reads to the new field, then remove the old one."
 
 INSTEAD: Dict[str, str] = {
     "create-index": f"{_CONCURRENTLY}AddIndexConcurrently. For a field's db_index=True: Meta.indexes instead.",
     "drop-index": f"{_CONCURRENTLY}RemoveIndexConcurrently.",
-    "work-under-lock": "Two migrations: the operations that alter the table, and the work. Each is a transaction of its own, and the lock ends with the first.",
+    "work-under-lock": "Move the slow work to a second migration, so that the lock is released when the first one commits.",
     "add-not-null-column": _NEW_COLUMN,
     "default-dropped-at-once": _NEW_COLUMN,
     "drop-default": "Keep db_default=… until no old code runs.",
     "set-not-null": _NOT_NULL,
-    "set-not-null-scan": "RunSQL with ADD CONSTRAINT … CHECK (column IS NOT NULL) NOT VALID, VALIDATE CONSTRAINT in a migration of its own; then AlterField, which does not read the table any more.",
+    "set-not-null-scan": "RunSQL with ADD CONSTRAINT … CHECK (column IS NOT NULL) NOT VALID, VALIDATE CONSTRAINT in a separate migration; then AlterField, which then does not scan the table.",
     "drop-column": f"{_AFTER} Before it, AlterField to null=True, or a db_default=…, lets new code leave the column out.",
     "drop-not-null-column": "Before the deployment AlterField to null=True, or give it a db_default=…, so that new code can leave the column out; RemoveField after it.",
     "drop-table": _AFTER,
     "rename-column": 'Keep the column: RenameField together with db_column="old name" (in SeparateDatabaseAndState, or one AlterField). Nothing changes in the database.',
     "rename-table": 'Keep the table: db_table = "old name" in the Meta of the renamed model. Nothing changes in the database.',
-    "new-unique": "Let it run after the deployment, when all code keeps it. The index can be built before: RunSQL with CREATE UNIQUE INDEX CONCURRENTLY, atomic = False.",
+    "new-unique": "Run it after the deployment, when all code satisfies it. To build the index earlier, use RunSQL with CREATE UNIQUE INDEX CONCURRENTLY, atomic = False.",
     "unique-scan": (
         "atomic = False, RunSQL with CREATE UNIQUE INDEX CONCURRENTLY and ALTER TABLE … ADD CONSTRAINT … UNIQUE USING INDEX, and AlterField or AddConstraint as its "
         "state_operations."
@@ -47,10 +45,10 @@ INSTEAD: Dict[str, str] = {
     "narrow-type": _RETYPE,
     "rewrite-type": _RETYPE,
     "volatile-default": "Add the field with null=True, fill the rows in batches (RunPython, atomic = False), then AlterField.",
-    "update-everything": "RunPython in batches, in a migration with atomic = False, or a command of its own.",
-    "not-in-transaction": "atomic = False in the migration.",
-    "transaction-control": "atomic = False in the migration, or no BEGIN and COMMIT in its SQL.",
-    "stage-ambiguous": "Two migrations, or stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration, or MIGRATION_STAGES_OVERRIDE.",
+    "update-everything": "RunPython in batches, in a migration with atomic = False, or a separate management command.",
+    "not-in-transaction": "Set atomic = False in the migration.",
+    "transaction-control": "Set atomic = False in the migration, or remove BEGIN and COMMIT from its SQL.",
+    "stage-ambiguous": "Split the migration, set stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in it, or use MIGRATION_STAGES_OVERRIDE.",
     "identifier-too-long": "Give it a shorter name: name=… of the index or constraint, db_column, db_table.",
 }
 
@@ -65,13 +63,13 @@ class Rule(NamedTuple):
 OWN: Dict[str, Rule] = {
     "imported-model": Rule(
         "cannot work", "error",
-        "The model has the fields of today's code. On a database that is migrated from an earlier release it asks for columns that are not there yet.",
+        "The imported model has its current fields, so on an older database it queries columns that do not exist yet.",
         'apps.get_model("app", "Model")',
     ),
     "python-under-lock": Rule(
         "blocks", "error",
         "The lock is held until the transaction ends: not even a SELECT of that table gets through while the Python code runs.",
-        "A migration of its own for the RunPython.",
+        "Move the RunPython to a separate migration.",
     ),
     "state-only-removal": Rule(
         "breaks new code", "error",
@@ -83,13 +81,13 @@ OWN: Dict[str, Rule] = {
         "SQL that a RunPython executes is not checked. It may break running code, block queries or lose data.",
         "Move the statement to a RunSQL operation.",
     ),
-    "model-variable": Rule("quality", "note", "Who reads it looks for the model's name.", "Call it as the model is called."),
-    "python-arguments": Rule("quality", "note", "Django gives them by place, and readers know them by name.", "def forwards(apps, schema_editor):"),
-    "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, says that nothing has to be done."),
+    "model-variable": Rule("quality", "note", "Readers search for the model's name.", "Name the variable after the model."),
+    "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
+    "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),
     "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
-    "sql-unknown": Rule("cannot work", "note", "Nothing can be said of what the operation does to the database.", "Look at it yourself."),
-    "bad-ignore": Rule("cannot work", "error", "It ignores nothing, and hides that. The reason is for who reads the file next year.", "# syzygy:ignore RULE because …"),
-    "unused-ignore": Rule("cannot work", "note", "It would hide the next finding at this place, which nobody has looked at.", "Remove the comment, or move it to the operation it is for."),
+    "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Look at it yourself."),
+    "bad-ignore": Rule("cannot work", "error", "A suppression without a reason has no effect.", "# syzygy:ignore RULE because …"),
+    "unused-ignore": Rule("cannot work", "note", "It could hide a future finding on this line.", "Remove the comment, or move it to the operation it is for."),
 }  # fmt: skip
 
 MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter calls them

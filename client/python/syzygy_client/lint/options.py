@@ -25,18 +25,25 @@ def add_shared(parser: ArgumentParser) -> None:
     """What `makemigrations --lint` has, too."""
     parser.add_argument("--database", help="Whose SQL is looked at. [default]")
     parser.add_argument("--exclude-migration-tests", nargs="*", metavar="RULE", help="Rules that are off.")
-    parser.add_argument("--warnings-as-errors", nargs="*", metavar="RULE", help="Of these rules, or of all.")
+    parser.add_argument("--warnings-as-errors", nargs="*", metavar="RULE", help="For these rules, or for all.")
     parser.add_argument(
         "--severity", action="append", default=[], metavar="RULE=off|note|warning|error", help="Over [lint.severity] in syzygy.toml."
     )
     parser.add_argument(
-        "--syzygy", default=os.environ.get("SYZYGY", "syzygy"), metavar="PROGRAM", help="The program. [$SYZYGY, or syzygy in PATH]"
+        "--syzygy",
+        default=os.environ.get("SYZYGY", "syzygy"),
+        metavar="PROGRAM",
+        help="Path of the syzygy program. [$SYZYGY, or syzygy in PATH]",
     )
     parser.add_argument(
-        "--flag", action="append", default=[], metavar="FLAG", help="Handed to syzygy lint: --flag=--quality --flag=--server-version=16"
+        "--flag",
+        action="append",
+        default=[],
+        metavar="FLAG",
+        help="Passed to syzygy lint, e.g. --flag=--quality --flag=--server-version=16",
     )
-    parser.add_argument("--sql-analyser", choices=("postgresql", "sqlite"), help="Whose SQL it is. [by the database]")
-    parser.add_argument("--ignore-sqlmigrate-errors", action="store_true", help="Nothing is said of operations whose SQL cannot be told.")
+    parser.add_argument("--sql-analyser", choices=("postgresql", "sqlite"), help="The SQL dialect. [that of the database]")
+    parser.add_argument("--ignore-sqlmigrate-errors", action="store_true", help="Do not report operations whose SQL cannot be generated.")
     parser.add_argument("--ignore-initial-migrations", action="store_true", help="No initial migrations.")
 
 
@@ -46,7 +53,7 @@ def add_selection(parser: ArgumentParser) -> None:
         "--git-commit-id",
         dest="git_commit_id",
         metavar="REVISION",
-        help="Only what changed since the branch left this one, e.g. origin/main.",
+        help="Only migrations changed since the merge base with this revision, e.g. origin/main.",
     )
     applied = parser.add_mutually_exclusive_group()
     applied.add_argument(
@@ -54,7 +61,7 @@ def add_selection(parser: ArgumentParser) -> None:
         "--unapplied-migrations",
         dest="unapplied_migrations",
         action="store_true",
-        help="Only what the database has not applied.",
+        help="Only unapplied migrations.",
     )
     applied.add_argument("--applied", "--applied-migrations", dest="applied_migrations", action="store_true", help="Only what it has.")
     apps = parser.add_mutually_exclusive_group()
@@ -64,12 +71,12 @@ def add_selection(parser: ArgumentParser) -> None:
     parser.add_argument("--ignore-name", nargs="*", metavar="NAME", help="All others.")
     parser.add_argument("--include-name-contains", metavar="TEXT", help="Only migrations with this in their name.")
     parser.add_argument("--ignore-name-contains", metavar="TEXT", help="All others.")
-    parser.add_argument("--include-migrations-from", metavar="FILE", help="Only migrations whose files this one lists, one a line.")
+    parser.add_argument("--include-migrations-from", metavar="FILE", help="Only migrations listed in this file, one path per line.")
     parser.add_argument("--project-root-path", metavar="DIR", help="Where git is asked. [here]")
     parser.add_argument("--third-party", action="store_true", help="Also migrations of apps that are installed as packages.")
     cache = parser.add_mutually_exclusive_group()
-    cache.add_argument("--cache-path", metavar="DIR", help="Where the SQL is kept that Django made. [the user's cache directory]")
-    cache.add_argument("--no-cache", action="store_true", help="Make all of it anew.")
+    cache.add_argument("--cache-path", metavar="DIR", help="Where generated SQL is cached. [the user's cache directory]")
+    cache.add_argument("--no-cache", action="store_true", help="Do not use the cache.")
 
 
 def complete(options: Dict[str, Any], django: Dict[str, Any], warn: Callable[[str], None]) -> Dict[str, Any]:
@@ -142,7 +149,7 @@ def _read_toml(path: str, warn: Callable[[str], None]) -> Dict[str, Any]:
         except ImportError:
             continue
     else:
-        warn(f"{path} is not read: Python 3.11 can, or the package tomli")
+        warn(f"{path} is ignored: reading it needs Python 3.11 or the package tomli")
         return {}
     with open(path, "rb") as file:
         try:

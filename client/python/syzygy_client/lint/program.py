@@ -21,9 +21,9 @@ def run(program: str, words: List[str], directory: str, codes: Container[int] = 
     except OSError as error:
         if isinstance(error, FileNotFoundError):
             raise Failed(
-                f"the program {program} is not there; install the wheel syzygy-cli, or name the program with --syzygy or SYZYGY"
+                f"the program {program} was not found; install the wheel syzygy-cli, or set its path with --syzygy or SYZYGY"
             ) from None
-        raise Failed(f"the program {program} does not start: {error.strerror}") from None
+        raise Failed(f"the program {program} could not be started: {error.strerror}") from None
     if done.returncode not in codes or not done.stdout:
         raise Failed(done.stderr.strip() or f"{program} ended with {done.returncode}")
     return done.stdout

@@ -41,13 +41,11 @@ class Project:
         self.program = options.get("syzygy") or "syzygy"
         alias = options.get("database") or DEFAULT_DB_ALIAS
         if alias not in connections:
-            raise Failed(f"DATABASES has no {alias}; there are: {', '.join(connections)}")
+            raise Failed(f"DATABASES has no {alias}; available: {', '.join(connections)}")
         self.connection = connections[alias]
         self.dialect = options.get("sql_analyser") or self.connection.vendor
         if self.dialect not in DIALECTS or self.dialect != self.connection.vendor:
-            raise Failed(
-                f"the database {alias} is {self.connection.vendor}; SQL of PostgreSQL and SQLite is understood, each as Django writes it for its own database"
-            )
+            raise Failed(f"the database {alias} is {self.connection.vendor}; only PostgreSQL and SQLite are supported")
         try:
             self.loader = load(self.connection)
         except NodeNotFoundError as error:

@@ -40,7 +40,9 @@ def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str
         try:
             applied = MigrationRecorder(loader.connection).applied_migrations()
         except DatabaseError as error:
-            raise Failed(f"what is applied stands in the database {loader.connection.alias}: {' '.join(str(error).split())}") from None
+            raise Failed(
+                f"could not read the applied migrations from the database {loader.connection.alias}: {' '.join(str(error).split())}"
+            ) from None
         wanted = {key for key in wanted if (key in applied) == bool(options.get("applied_migrations"))}
     if options.get("include_migrations_from"):
         listed = tuple(os.sep + line for line in _listed(options["include_migrations_from"]))  # from wherever git was asked
@@ -99,7 +101,7 @@ def _changed(root: str, revision: str) -> List[str]:
                 ["git", "-C", where, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8", errors="surrogateescape"
             )
         except FileNotFoundError:
-            raise Failed("--since needs git, which is not there") from None
+            raise Failed("--since needs git, which was not found") from None
         if done.returncode:
             raise Failed(f"--since {revision}: {done.stderr.strip().splitlines()[0] if done.stderr.strip() else silence}")
         return done.stdout

@@ -28,13 +28,13 @@ else:
     from django.core.management.commands import makemigrations as base
 
 QUESTION = """
-Migrations with errors are deleted, and those that need them. Do you want to keep them, to mend them or to ignore their findings? [y/N]"""
+Migrations with errors, and those that depend on them, will be deleted. Keep them instead, so that you can fix them or suppress their findings? [y/N]"""
 
 
 class Command(base.Command, SplitsMigrations):
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
-        parser.add_argument("--lint", action="store_true", help="Lint what is written, and delete what has errors.")
+        parser.add_argument("--lint", action="store_true", help="Lint the new migrations, and delete those with errors.")
         add_shared(parser)
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -57,12 +57,12 @@ class Command(base.Command, SplitsMigrations):
             )
             report = Project(options).lint(set(written))
         except (Invalid, Failed) as error:
-            raise CommandError(f"the migrations are written, and could not be linted: {error}", returncode=2) from None
+            raise CommandError(f"the migrations were written, but could not be linted: {error}", returncode=2) from None
         if self.verbosity >= 1:
             self.stdout.write(render(report, "text", set()), ending="")
         bad = {key for key in written if any(one.severity == "error" and one.migration == ".".join(key) for one in report.shown())}
         if bad and self.update:  # it holds what was there before, too
-            raise CommandError("the updated migrations have errors; they are kept: mend them, or ignore their findings")
+            raise CommandError("the updated migrations have errors and were kept; fix them, or suppress their findings")
         if bad and not (self.interactive and InteractiveMigrationQuestioner()._boolean_input(QUESTION, False)):
             for key in _with_dependents(bad, written):
                 path = MigrationWriter(written[key]).path

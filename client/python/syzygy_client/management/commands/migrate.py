@@ -77,21 +77,25 @@ class Command(_Base):
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         if not _STAGED:
-            parser.add_argument("--quorum", type=int, default=1, help="Number of parties that must be there before anything is migrated.")
-            parser.add_argument("--quorum-timeout", type=int, default=1800, help="Number of seconds to wait for them, and for the outcome.")
+            parser.add_argument("--quorum", type=int, default=1, help="Number of parties that must join before migrations are applied.")
+            parser.add_argument(
+                "--quorum-timeout", type=int, default=1800, help="Seconds to wait for the other parties and for the outcome."
+            )
         parser.add_argument(
             "--release",
             default="",
-            help="What is being deployed, e.g. v42: the release gate lets nothing else run when old code would break.",
+            help="The release being deployed, e.g. v42. Post-deploy migrations wait until no other release is running.",
         )
         parser.add_argument(
             "--vote",
             action="store_true",
-            help="This cluster is through: its vote stands without this process, which ends at once where others are missing.",
+            help="Record that this cluster's rollout is complete, and exit immediately if other clusters have not voted yet.",
         )
-        parser.add_argument("--vote-for", default="7d", help="How long a vote stands [7d].")
+        parser.add_argument("--vote-for", default="7d", help="How long the vote remains valid [7d].")
         parser.add_argument(
-            "--hold", default="0", help="Keep post-deploy steps back for so long after the last instance of an older release has ended [0]."
+            "--hold",
+            default="0",
+            help="Delay post-deploy migrations for this long after the last instance of an older release has stopped [0].",
         )
         parser.add_argument(
             "--ignore-gate", action="store_true", help="Without a quorum: apply post-deploy migrations without asking the release gate."
@@ -115,7 +119,7 @@ class Command(_Base):
                 f'--vote, --hold and --wait need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
         if (quorum > 1 or about) and (options.get("wait") or options.get("ignore_gate")):
-            raise ConfigurationError("--wait and --ignore-gate take no part in a round: remove them, or --quorum, --vote and --hold")
+            raise ConfigurationError("--wait and --ignore-gate cannot be combined with --quorum, --vote or --hold")
         # Django's test runner makes its databases by this command, too; and a test that has a backend for its quorum keeps it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
@@ -170,7 +174,7 @@ class _Migrate:
             if plan and not self.pre_deploy and stage_config.enabled():
                 return plan.with_stages(step_stages(self.connection, planned.plan), self.unknown)
             return plan
-        raise SyzygyError(f"Django {django.get_version()} made no plan: this version is not known to syzygy-client {__version__}")
+        raise SyzygyError(f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}")
 
     def all_atomic(self, steps: Sequence[Step]) -> bool:
         return all(uses_transaction(self.connection, step.atomic) for step in steps)
@@ -269,12 +273,12 @@ class _Alone(_Migrate):
     def migrate(self) -> None:
         if self.target is None:
             if self.connection.vendor != "sqlite":  # one in memory is this process's own
-                self.warn(f"no fence guards these migrations: it stands in PostgreSQL and SQLite, and this is {self.connection.vendor}")
+                self.warn(f"these migrations run unfenced: the fence needs PostgreSQL or SQLite, not {self.connection.vendor}")
             return self.django(self.executor)
         try:
             self.target.prepare()
         except (SyzygyError, DatabaseError) as error:
-            self.warn(f"no fence guards these migrations: {error}")
+            self.warn(f"these migrations run unfenced: {error}")
             return self.django(self.executor)
         with Interrupts(self.cancel) as interrupts:
             try:
@@ -301,14 +305,14 @@ class _Alone(_Migrate):
             except Unfinished as unfinished:
                 raise RoundEnded(str(unfinished), rules.EXIT_INDETERMINATE) from None
             except Changed as changed:
-                self.say(f"{changed}; looking again at what is pending")
+                self.say(f"{changed}; planning again")
                 continue
             except Lost as lost:
                 raise RoundEnded(str(lost), rules.EXIT_INDETERMINATE) from lost
             if plan:
                 self._tell_others(target)
             return
-        raise RoundEnded("the database changes all the time under this migrate: somebody else applies and reverts", rules.EXIT_DISAGREE)
+        raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
 
     def _progress(self, _: int, step: str, note: str) -> None:
         """Django tells the rest."""
@@ -339,7 +343,7 @@ class _Alone(_Migrate):
                     del body["snapshot"][name]
                 daemon.ask(path, body, patience=2.0)
         except Exception as error:  # they find out by themselves
-            self.warn(f"the daemon could not be told: {error}")
+            self.warn(f"could not report the result to the daemon: {error}")
 
 
 class _Round(_Migrate):
@@ -349,7 +353,7 @@ class _Round(_Migrate):
         super().__init__(command, options, rounds)
         if not self.party:
             raise ConfigurationError(
-                f"{rounds.link.named('party')} is missing: it is this cluster's stable name, e.g. eu-west, never a pod's or a host's"
+                f"{rounds.link.named('party')} is missing: set it to this cluster's stable name, e.g. eu-west, not a pod or host name"
             )
         if self.target is None:
             raise ConfigurationError(
@@ -395,7 +399,7 @@ class _Round(_Migrate):
                 vote = self.options.get("vote")
                 self.say(
                     "left the round; "
-                    + ("the vote stands, and the next migrate of this target goes on" if vote else "the others go on without this process")
+                    + ("the vote is recorded, and the next migrate of this target continues" if vote else "the other parties continue")
                 )
                 sys.exit(128 + stopped.signal)
             except (DatabaseError, InterfaceError) as error:
@@ -456,7 +460,7 @@ class _Round(_Migrate):
             self._apply(session, now)
             return True
         if not (now.nothing_pending or now.by_this_process or now.voted) and self.plan() is not None:
-            self.say(f"{now.text}; but not in this database, which was restored or made anew since: joining again")
+            self.say(f"{now.text}, but this database has since been restored or recreated; joining again")
             session.join_again(now)
             return True
         self.say(now.text)
@@ -474,7 +478,7 @@ class _Round(_Migrate):
         try:
             claimed = self.database.claim(claim, self.rounds.on_blocked == "terminate")
         except (DatabaseError, InterfaceError) as error:
-            self.warn(f"this process cannot apply, and another one is asked: {words_of(error)}")
+            self.warn(f"this process cannot apply the migrations, so another party will be elected: {words_of(error)}")
             session.confirm(claim="CLAIM_DECLINED", reason=words_of(error))
             return
         if not isinstance(claimed, Claimed):
@@ -548,7 +552,7 @@ class _Round(_Migrate):
             session.report("SUCCEEDED", stepsDone=steps, inTarget=True, sessionEnded=True)
         except Unavailable as error:
             # What stands in the target is true all the same, and tells the others.
-            self.warn(f"applied, and the outcome stands in the database; the daemon could not be told: {error}")
+            self.warn(f"the migrations are applied and recorded in the database; could not report that to the daemon: {error}")
             sys.exit(0)
 
     def _failed(self, session: Session, run: Run, error: BaseException) -> None:
@@ -576,7 +580,7 @@ class _Round(_Migrate):
             session.leave(stopped.why, sessionEnded=True)
         else:
             session.leave(stopped.why, sessionEnded=True, finding=finding)
-        self.say("left the round; the others go on without this process")
+        self.say("left the round; the other parties continue")
 
 
 def _last(recent: Tuple[Any, ...]) -> str:

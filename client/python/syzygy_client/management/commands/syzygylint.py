@@ -16,12 +16,15 @@ from syzygy_client.lint.selection import choose
 
 
 class Command(BaseCommand):
-    help = "Says what in the migrations breaks code that runs beside them, blocks, rewrites or loses data. Exit 0 clean, 1 findings, 2 it could not run."
+    help = "Finds migrations that break running code, block queries, rewrite tables or lose data. Exit codes: 0 clean, 1 findings, 2 error."
     requires_system_checks: List[str] = []
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
-            "labels", nargs="*", metavar="APP[.MIGRATION]", help="What to look at [all migrations of the project's own apps]."
+            "labels",
+            nargs="*",
+            metavar="APP[.MIGRATION]",
+            help="The apps or migrations to check [all migrations of the project's own apps].",
         )
         add_selection(parser)
         add_shared(parser)
@@ -32,12 +35,12 @@ class Command(BaseCommand):
             nargs="+",
             choices=("ok", "ignore", "warning", "error"),
             metavar="WHAT",
-            help="Do not tell warnings, or errors; the exit code stays.",
+            help="Do not print warnings, or errors. The exit code is unchanged.",
         )
-        parser.add_argument("--baseline", metavar="FILE", help="Leave out the findings that this file lists.")
-        parser.add_argument("--write-baseline", metavar="FILE", help="Write all findings to this file, and end well.")
+        parser.add_argument("--baseline", metavar="FILE", help="Ignore the findings listed in this file.")
+        parser.add_argument("--write-baseline", metavar="FILE", help="Write all findings to this file, and exit 0.")
         parser.add_argument(
-            "--write", metavar="DIR", help="Keep the SQL of all migrations in this directory, which must be empty or not there."
+            "--write", metavar="DIR", help="Keep the SQL of all migrations in this directory, which must be empty or absent."
         )
 
     def run_from_argv(self, argv: List[str]) -> None:
@@ -69,7 +72,7 @@ class Command(BaseCommand):
     def _lint(self, options: Any) -> Report:
         directory = options["write"]
         if directory and os.path.isdir(directory) and os.listdir(directory):
-            raise Failed(f"--write {directory}: that directory is not empty; name another")
+            raise Failed(f"--write {directory}: the directory is not empty; choose another")
         project = Project(options)
         return project.lint(choose(project.loader, options, self._warn), directory)
 
