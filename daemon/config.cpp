@@ -113,25 +113,26 @@ std::vector<Setting> settings() {
   const std::string limits = "Limits";
   const std::string output = "Output";
   return {
-      {"http", "HOST:PORT", "HTTP/JSON, metrics and dashboard; port 0 takes any free one [127.0.0.1:7410]", listen,
+      {"http", "HOST:PORT", "HTTP/JSON, metrics and dashboard; port 0 picks a free port [127.0.0.1:7410]", listen,
        text(&Config::http)},
-      {"grpc", "HOST:PORT", "gRPC; port 0 takes any free one [127.0.0.1:7411]", listen, text(&Config::grpc)},
+      {"grpc", "HOST:PORT", "gRPC; port 0 picks a free port [127.0.0.1:7411]", listen, text(&Config::grpc)},
       {"tls-cert", "FILE", "the server's certificate chain in PEM, for both ports", listen,
        text(&Config::tls_cert_file)},
       {"tls-key", "FILE", "its private key in PEM, not encrypted", listen, text(&Config::tls_key_file)},
       {"tls-client-ca", "FILE",
-       "who signs the certificates of clients, in PEM: their names may stand in the token file, for both ports", listen,
+       "the CA for client certificates on both ports, in PEM; list their names in the token file", listen,
        text(&Config::tls_client_ca_file)},
       {"token-file", "FILE",
-       "who may call both ports, and what each may do (syzygyd token add), or one bearer token that may do everything",
-       listen, text(&Config::token_file)},
-      {"insecure-listen", "", "listen beyond this machine without TLS or without a token", listen,
+       "the identities and roles for both ports (see syzygyd token add), or one bearer token with full access", listen,
+       text(&Config::token_file)},
+      {"insecure-listen", "", "allow listening on a non-loopback address without TLS or without a token", listen,
        [](Config& config, std::string_view value) -> Result<void> {
          if (value != "true" && value != "false") return bad("it must be true or false");
          config.insecure_listen = value == "true";
          return {};
        }},
-      {"allow-host", "NAME", "a further name under which a browser may call a loopback daemon without a token", listen,
+      {"allow-host", "NAME", "an additional host name that browsers may use for a loopback daemon without a token",
+       listen,
        [](Config& config, std::string_view value) -> Result<void> {
          if (value.empty() || value.find_first_of(" /:@") != std::string_view::npos) {
            return bad("it must be a host's name without port");
@@ -141,53 +142,53 @@ std::vector<Setting> settings() {
        },
        true},
       {"store", "KIND:WHERE",
-       "where the truth is kept: " + kinds_of_store() +
+       "where the state is stored: " + kinds_of_store() +
            " [sqlite:/var/lib/syzygy, or below $XDG_STATE_HOME where that cannot be written]",
        state, text(&Config::store)},
       {"replay-dir", "DIR",
-       "where a broken invariant leaves what replays it [replay below the directory of sqlite:/DIR or of the default "
+       "where to write a replay file if an invariant is violated [replay below the directory of sqlite:/DIR or of the "
+       "default "
        "store]",
        state, text(&Config::replay_directory)},
-      {"poll", "DURATION",
-       "how often a daemon looks for what others did to a store that they share, and was not told of [2s]", state,
+      {"poll", "DURATION", "how often to check a shared store for changes whose notification was missed [2s]", state,
        duration([](Config& c) -> Duration& { return c.poll; }, Duration{100})},
-      {"lease", "DURATION", "how long a silent party is still taken for alive [15s]", rules,
+      {"lease", "DURATION", "how long a party may be unresponsive before it is considered lost [15s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lease; }, Duration{100})},
-      {"lease-max", "DURATION", "the longest lease that a client may ask for [5m]", rules,
+      {"lease-max", "DURATION", "the longest lease that a client may request [5m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lease_max; }, Duration{100})},
       {"lease-unfenced", "DURATION", "the lease of an applier that the target cannot fence [60s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lease_unfenced; }, Duration{100})},
-      {"lock-delay", "DURATION", "how long nobody takes over after an unfenced applier was lost [10s]", rules,
+      {"lock-delay", "DURATION", "how long to delay a takeover after an unfenced applier is lost [10s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lock_delay_unfenced; })},
       {"kill-after", "DURATION",
-       "how long clients let a stopped command live before they kill it; the lock delay must be longer [3s]", rules,
+       "how long clients wait for a stopped command before killing it; the lock delay must be longer [3s]", rules,
        duration([](Config& c) -> Duration& { return c.kill_after; })},
       {"linger", "DURATION", "how long a finished round answers late and retrying callers [10m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.linger; })},
       {"decline", "DURATION", "how long a party that could not reach the database is not elected [5s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.decline; })},
-      {"timeout", "DURATION", "how long a party waits that does not say how long [30m]", rules,
+      {"timeout", "DURATION", "how long a party waits if its request has no timeout [30m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.wait_default; })},
       {"barrier-lease", "DURATION", "the same as --lease, for plain barriers [60s]", rules,
        duration([](Config& c) -> Duration& { return c.barriers.lease; }, Duration{100})},
       {"barrier-linger", "DURATION", "the same as --linger, for plain barriers [10m]", rules,
        duration([](Config& c) -> Duration& { return c.barriers.linger; })},
-      {"parties-max", "N", "parties of one round [1000]", limits,
+      {"parties-max", "N", "maximum parties per round [1000]", limits,
        [](Config& config, std::string_view value) -> Result<void> {
          const auto read = read_count(value, 1, 100'000);
          if (!read) return std::unexpected(read.error());
          config.rounds.parties_max = config.barriers.parties_max = *read;
          return {};
        }},
-      {"gathering-max", "N", "rounds of one target that gather at once [64]", limits,
+      {"gathering-max", "N", "maximum waiting rounds per target [64]", limits,
        count([](Config& c) -> std::size_t& { return c.rounds.gathering_max; }, 1, 10'000)},
-      {"waiters-max", "N", "calls that wait at once [20000]", limits,
+      {"waiters-max", "N", "maximum concurrent waiting calls [20000]", limits,
        count([](Config& c) -> std::size_t& { return c.waiters_max; }, 1, 1'000'000)},
-      {"history-max", "N", "newest events that each target keeps; 0: all [50000]", limits,
+      {"history-max", "N", "number of events kept per target; 0: all [50000]", limits,
        count([](Config& c) -> std::size_t& { return c.history_max; }, 0, 1'000'000'000)},
-      {"drain", "DURATION", "how long a stop waits for calls that are being answered [5s]", limits,
+      {"drain", "DURATION", "how long shutdown waits for calls in progress [5s]", limits,
        duration([](Config& c) -> Duration& { return c.drain; }, Duration{0})},
-      {"port-file", "FILE", "written once both ports serve: two lines, http=HOST:PORT and grpc=HOST:PORT", output,
+      {"port-file", "FILE", "written when both ports are ready: two lines, http=HOST:PORT and grpc=HOST:PORT", output,
        text(&Config::port_file)},
       {"log-format", "FORMAT", "logfmt or json, to stderr [logfmt]", output,
        one_of(&Config::log_format, {{"logfmt", LogFormat::kLogfmt}, {"json", LogFormat::kJson}})},
@@ -203,14 +204,14 @@ constexpr const char* kFooter = R"(Examples:
   syzygyd                                          embedded store, loopback only: HTTP 7410, gRPC 7411
   syzygyd --store sqlite:/var/lib/syzygy --http 127.0.0.1:7410 --grpc 127.0.0.1:7411
   syzygyd --http 0.0.0.0:7410 --grpc 0.0.0.0:7411 --tls-cert server.pem --tls-key server.key --token-file token
-  syzygyd store check --store redis://cache/       what to know of a store before it is relied on
+  syzygyd store check --store redis://cache/       check a store before using it
   SYZYGY_LEASE=30s syzygyd --config /etc/syzygy/syzygyd.toml
 
 Every flag is also an environment variable (--tls-cert: SYZYGY_TLS_CERT) and a key of the file (tls-cert = "server.pem").
 A flag wins over the environment, the environment over the file.
 
 Exit codes: 0 stopped as asked, 2 usage or configuration, 65 the store's file is damaged or of a newer version,
-69 a port or the state directory cannot be had, 128+n a second signal n forced the end.)";
+69 a port or the state directory is unavailable, 128+n a second signal n forced the end.)";
 
 std::string variable_of(const std::string& name) {
   std::string variable = "SYZYGY_";
@@ -436,7 +437,7 @@ struct StoreFlags {
 };
 
 StoreFlags add_store_commands(CLI::App& app, StoreCommand& command) {
-  CLI::App* store = app.add_subcommand("store", "Looks at a store, moves it to another kind or place, takes it back");
+  CLI::App* store = app.add_subcommand("store", "Check, migrate or reopen a store");
   store->require_subcommand(1);
   StoreFlags flags{};
   flags.store = store;
@@ -447,27 +448,28 @@ StoreFlags add_store_commands(CLI::App& app, StoreCommand& command) {
         ->type_name("FORMAT");
   };
   const std::string url = "KIND:WHERE";
-  flags.check = store->add_subcommand("check", "Connects as a daemon would, and says what to know of it");
+  flags.check = store->add_subcommand("check", "Connect to a store and check its configuration");
   flags.check->add_option("--store", command.store, kinds_of_store() + " [the daemon's own]")->type_name(url);
   output(flags.check);
   flags.check->footer(
-      R"(It looks at rights, settings, version, clock and round trip, by writing a record of its own. Where there is no store
-yet, it makes an empty one, as a daemon would.
+      R"(Checks privileges, settings, version, clock and latency by writing a test record. If the store does not exist
+yet, it is created.
 
-Exit codes: 0 good, or only warnings; 1 something is bad; 2 usage; 65 damaged or of a newer version; 69 it cannot be
+Exit codes: 0 good, or only warnings; 1 a check failed; 2 usage; 65 damaged or of a newer version; 69 it cannot be
 reached, or refuses; 75 a daemon holds it (sqlite: ask that daemon's /readyz).)");
-  flags.migrate = store->add_subcommand("migrate", "Copies everything to an empty store, and compares");
-  flags.migrate->add_option("--from", command.from, "the store that is used now")->type_name(url)->required();
-  flags.migrate->add_option("--to", command.to, "an empty one: " + kinds_of_store())->type_name(url)->required();
+  flags.migrate = store->add_subcommand("migrate", "Copy all state to an empty store, and verify the copy");
+  flags.migrate->add_option("--from", command.from, "the current store")->type_name(url)->required();
+  flags.migrate->add_option("--to", command.to, "an empty store: " + kinds_of_store())->type_name(url)->required();
   output(flags.migrate);
   flags.migrate->footer(
-      R"(Stop every daemon that uses either store first: it refuses while one does. It can be run again after an interruption,
-and goes on. The old store stays as it is, and no daemon serves it any more.
+      R"(First stop every daemon that uses either store; the command refuses to run otherwise. If it is interrupted, rerun it
+to resume. The old store keeps its data, but daemons refuse to use it afterwards.
 
 Exit codes: 0 moved; 2 usage; 65 damaged or of a newer version; 69 a store cannot be reached, or refuses; 75 in use.)");
-  flags.reopen = store->add_subcommand("reopen", "Takes a store back that was moved away");
+  flags.reopen = store->add_subcommand("reopen", "Undo a store migration by reopening the old store");
   flags.reopen->add_option("--store", command.store, "the store that was --from")->type_name(url)->required();
-  flags.reopen->footer("Only before a daemon has used the new one: what happened there since is not here.");
+  flags.reopen->footer(
+      "Use this only before a daemon has used the new store, because its changes are not copied back.");
   return flags;
 }
 
@@ -504,7 +506,7 @@ Result<void> read_tokens(Config& config) {
 // `syzygyd token ...`.
 void add_token_commands(CLI::App& app, TokenCommand& command) {
   using Kind = TokenCommand::Kind;
-  CLI::App* token = app.add_subcommand("token", "Who may call: adds an identity to the token file, lists, removes");
+  CLI::App* token = app.add_subcommand("token", "Add, list or remove identities in the token file");
   token->require_subcommand(1);
   const auto one = [&](const char* name, const char* help, Kind kind) {
     CLI::App* sub = token->add_subcommand(name, help);
@@ -512,24 +514,25 @@ void add_token_commands(CLI::App& app, TokenCommand& command) {
     sub->callback([&command, kind] { command.kind = kind; });
     return sub;
   };
-  CLI::App* add = one("add", "Makes a token and prints it once; the file has only its hash", Kind::kAdd);
-  add->add_option("name", command.name, "Who it is, e.g. eu-west")->required();
-  add->add_option("--role", command.role, "viewer (looks), party (takes part), operator (severs, resolves ...), admin")
+  CLI::App* add = one("add", "Create a token and print it once; the file stores only its hash", Kind::kAdd);
+  add->add_option("name", command.name, "Name of the identity, e.g. eu-west")->required();
+  add->add_option("--role", command.role,
+                  "viewer (reads status), party (joins rounds), operator (aborts and resolves rounds), admin")
       ->check(CLI::IsMember({"viewer", "party", "operator", "admin"}))
       ->type_name("ROLE");
-  add->add_option("--targets", command.targets, "For which targets and barriers: orders-*,billing; all: '*'")
+  add->add_option("--targets", command.targets, "The targets and barriers that it may use: orders-*,billing; all: '*'")
       ->type_name("PATTERNS");
   add->add_option("--certificate", command.certificate,
-                  "No token: whoever shows a client certificate with this name (needs --tls-client-ca)")
+                  "Instead of a token, accept a client certificate with this name (needs --tls-client-ca)")
       ->type_name("NAME");
   add->footer(R"(Example:
   syzygyd token add eu-west --role party --targets 'orders-*' --token-file /etc/syzygy/tokens > eu-west.token
 
-Again with the same name: a second token, while it replaces the first. A daemon that runs takes it within two seconds.)");
-  one("list", "Who there is", Kind::kList);
-  CLI::App* remove = one("remove", "Takes a name out of the file", Kind::kRemove);
-  remove->add_option("name", command.name, "Who")->required();
-  remove->add_flag("--older", command.older, "Only the older one of its two tokens");
+To rotate a token, add a second one with the same name. A running daemon loads it within two seconds.)");
+  one("list", "List the identities", Kind::kList);
+  CLI::App* remove = one("remove", "Remove an identity", Kind::kRemove);
+  remove->add_option("name", command.name, "Name of the identity")->required();
+  remove->add_flag("--older", command.older, "Remove only the older of its two tokens");
 }
 
 }  // namespace
@@ -570,18 +573,18 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   const std::vector<Setting> known = settings();
 
   CLI::App app(
-      "Syzygy's daemon: brings the clusters of a migration together, elects who applies it, and tells the others.",
+      "Syzygy's daemon: waits for a quorum of clusters, elects one to apply the migrations, and reports the result to "
+      "all.",
       "syzygyd");
   app.footer(kFooter);
   app.set_version_flag("--version", build_text());
   app.get_formatter()->column_width(34);
   std::string file;
-  app.add_option("--config", file, "reads this file first [/etc/syzygy/syzygyd.toml, if it is there]")
+  app.add_option("--config", file, "configuration file [/etc/syzygy/syzygyd.toml, if it exists]")
       ->type_name("FILE")
       ->group("State");
   std::string replay;
-  app.add_option("--replay", replay,
-                 "folds what a frozen target left in DIR/replay again, prints what happens, and ends")
+  app.add_option("--replay", replay, "replay a frozen target's file from --replay-dir, print the events, and exit")
       ->type_name("FILE")
       ->group("State");
   std::map<std::string, std::vector<std::string>> flags;
@@ -601,10 +604,11 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   const StoreFlags store_flags = add_store_commands(app, store);
   TokenCommand token;
   add_token_commands(app, token);
-  CLI::App* test = app.add_subcommand("notify", "Tries the receivers of the configuration file ([[notify]])");
+  CLI::App* test =
+      app.add_subcommand("notify", "Test the notification receivers in the configuration file ([[notify]])");
   test->fallthrough();
   bool tests = false;
-  test->add_flag("--test", tests, "Sends one message to each, and says what came of it")->required();
+  test->add_flag("--test", tests, "Send one message to each receiver, and print the result")->required();
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

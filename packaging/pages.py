@@ -60,9 +60,9 @@ def read(program: str, words: List[str]) -> Command:
     command.usage = usage[len("Usage: ") :]
     for block in blocks[1:]:
         title = block[0][:-1]
-        if title == "Subcommands":
+        if title.endswith("commands"):
             listed = [line.split()[0] for line in block[1:] if re.match(r"  \S", line)]
-            command.commands = [read(program, [*words, name]) for name in listed]
+            command.commands += [read(program, [*words, name]) for name in listed]
         elif block[0].endswith(":") and len(block) > 1 and (title == "Positionals" or re.match(r"  -", block[1])):
             command.groups.append((title, list(options(block[1:]))))
         else:

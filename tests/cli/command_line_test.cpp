@@ -218,6 +218,13 @@ TEST_F(CommandLine, HelpAndVersionAreAskedForAndGoToStandardOutput) {
   }
 }
 
+TEST_F(CommandLine, AbortIsAnAliasOnlyAsTheCommand) {
+  const Settings parsed = settings({"abort", "--target", "abort"});
+  EXPECT_EQ(parsed.command, "sever");
+  EXPECT_EQ(parsed.target, "abort");
+  EXPECT_EQ(settings({"status", "--target", "abort"}).target, "abort");
+}
+
 TEST(Duration, IsReadAsPeopleWriteIt) {
   EXPECT_EQ(parse_duration("30s"), Duration{30'000});
   EXPECT_EQ(parse_duration("45"), Duration{45'000});

@@ -99,6 +99,18 @@ class DocsTest(unittest.TestCase):
         self.assertEqual(used - known, set())
         self.assertEqual(known - used, set(), "a command that no page shows")
 
+    def test_every_command_has_its_own_example_with_flags_that_it_accepts(self) -> None:
+        binary = os.environ["SYZYGY"]
+        todo = [[name] for name in commands_of(help_of(binary))]
+        self.assertGreater(len(todo), 15)
+        for words in todo:
+            text = help_of(binary, *words)
+            todo += [[*words, name] for name in commands_of(text)]
+            examples = re.findall(rf"^  syzygy {' '.join(words)}\b[^#\n]*", text, re.MULTILINE)
+            self.assertTrue(examples, words)
+            if not commands_of(text):
+                self.assertLessEqual(flags_in(" ".join(examples)), flags_in(text.split("\nExample")[0]), words)
+
     def test_the_exit_codes_are_those_of_the_help(self) -> None:
         listed = help_of(os.environ["SYZYGY"]).split("Exit codes:")[1]
         table = pages()[os.path.join(ROOT, "docs", "commands.md")].split("## Exit codes")[1].split("\n## ")[0]

@@ -16,23 +16,65 @@
 namespace syzygy::cli {
 namespace {
 
-constexpr const char* kFooter =
+constexpr const char* kIntroduction =
     R"(Every flag has an environment variable, SYZYGY_<FLAG> (--lock-timeout: SYZYGY_LOCK_TIMEOUT), and a key in
-syzygy.toml (lock_timeout, at top level or under [migrate]). The flag wins, then the variable, then the file.
+syzygy.toml (lock_timeout, at top level or under [migrate]). A flag overrides the variable, which overrides the file.
 
-Example, in each of three clusters' pipelines, at the same time:
-  syzygy migrate --target orders --party eu-west --quorum 3 --database postgresql://orders@db/orders --dir migrations --pre-deploy
+Example, run in the pipeline of each of three clusters:
+  syzygy migrate --target orders --party eu-west --quorum 3 --database postgresql://orders@db/orders --dir migrations
 
-With --vote a pipeline has nothing to do once its vote is counted.
-Exit codes: 0 applied, or nothing to do, or applied by another party; 2 usage; 65 the plan cannot be made; 66 the database is
-unreachable or refuses, before anything ran; 69 daemon unreachable; 75 a limit, try again; 77 denied; 128+n left on a signal;
-80 the apply failed; 81 quorum not reached in time; 82 parties disagree; 83 severed or cancelled; 84 indeterminate;
-85 still being applied elsewhere at my deadline; 86 held by the release gate at my deadline.)";
+)";
 
-// The first word that is no flag must be a command: CLI11 would only say that one is missing.
-std::string unknown_command(const CLI::App& app, int argc, const char* const* argv) {
-  for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
+// For the commands that do not write their own footer.
+void add_examples(CLI::App& app) {
+  static const std::map<std::string, std::string> kArguments = {
+      {"vote", "--target orders --party dba --plan-hash 5f0c62a1 --reason reviewed"},
+      {"presence", "--target orders"},
+      {"presence list", "--target orders"},
+      {"presence confirm-gone", R"(us-east --target orders --reason "node lost")"},
+      {"presence forget", R"(staging --target orders --reason "wrong target")"},
+      {"presence exempt", R"(us-east --for 24h --target orders --reason "no pods there")"},
+      {"presence gate", R"(--mode warn --target orders --reason "adding sidecars")"},
+      {"status", "--target orders --watch"},
+      {"target", R"(excuse orders ap-south --for 2h --reason "region down")"},
+      {"target set", R"(orders --quorum 3 --reason "three regions")"},
+      {"target excuse", R"(orders ap-south --for 2h --reason "region down")"},
+      {"target rebind", R"(orders --database postgresql://orders@new-db/orders --reason "moved")"},
+      {"history", "--database postgresql://orders@db/orders"},
+      {"history adopt", "--target orders --database postgresql://orders@db/orders --dir migrations"},
+      {"history accept",
+       R"(0003 --target orders --database postgresql://orders@db/orders --dir migrations --reason "comment fixed")"},
+      {"history repair", R"(0003 --database postgresql://orders@db/orders --reason "safe to repeat")"},
+      {"guard", "--database postgresql://orders@db/orders"},
+      {"guard install", R"(--database postgresql://postgres@db/orders --reason "fence exec runs")"},
+      {"guard remove", R"(--database postgresql://postgres@db/orders --reason "no longer needed")"},
+      {"sever", R"(--target orders --reason "wrong release")"},
+      {"leave", R"sh(--target orders --incarnation "$ID" --reason "job was cancelled")sh"},
+      {"resolve",
+       R"(--target orders --database postgresql://orders@db/orders --as failed --attest-stopped --reason "nothing was applied")"},
+      {"doctor", "--target orders --database postgresql://orders@db/orders --dir migrations"},
+      {"explain", "create-index"},
+  };
+  for (const auto& [path, arguments] : kArguments) {
+    CLI::App* command = &app;
+    std::istringstream words(path);
+    for (std::string word; words >> word;) command = command->get_subcommand(word);
+    command->footer(std::string("Example:\n  syzygy ").append(path).append(" ").append(arguments));
+  }
+}
+
+// Lists the commands that have no heading yet under this one.
+void group_new_commands(CLI::App& app, const std::string& heading) {
+  const auto ungrouped = [](const CLI::App* command) { return command->get_group() == "Subcommands"; };
+  for (CLI::App* command : app.get_subcommands(std::function<bool(CLI::App*)>(ungrouped))) command->group(heading);
+}
+
+// Replaces an alias in the first word that is not a flag. Returns an error if that word is not a command, because
+// CLI11 would only say that one is missing.
+std::string resolve_command(const CLI::App& app, std::vector<const char*>& words) {
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    if (std::string_view(words[i]) == "abort") words[i] = "sever";
+    const std::string word = words[i];
     if (word == "--config") ++i;
     if (word.starts_with('-')) continue;
     std::string names;
@@ -75,29 +117,31 @@ std::string not_text(const Settings& s, const Arguments& arguments) {
 std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
                                      const std::function<const char*(const std::string&)>& environment) {
   Settings s;
-  CLI::App app{
-      "syzygy: migrations that run once, when every cluster is there, and release everybody the moment they stand",
-      "syzygy"};
-  app.footer(kFooter);
+  CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across clusters", "syzygy"};
+  app.footer(std::string(kIntroduction) + kExitCodesHelp);
   app.set_version_flag("--version", "syzygy " + std::string(kVersion));
   std::string config;
-  app.add_option("--config", config, "Configuration file [syzygy.toml in this directory, if it is there]")
-      ->envname("SYZYGY_CONFIG");
+  app.add_option("--config", config, "Configuration file [./syzygy.toml, if it exists]")->envname("SYZYGY_CONFIG");
   app.require_subcommand(1);
   app.fallthrough(false);
 
   Commands commands;  // in the order of --help
   declare_runs(app, commands, s);
+  group_new_commands(app, "Deployment commands");
   declare_operators(app, commands, s);
+  group_new_commands(app, "Operator commands");
   declare_files(app, commands, s);
+  group_new_commands(app, "Development commands");
+  add_examples(app);
 
   // Also behind the command, where one writes all the others.
   for (const auto& [path, flags] : commands.flags) flags.accept_config(config);
 
-  if (const std::string wrong = unknown_command(app, argc, argv); !wrong.empty()) return Ends{2, wrong};
+  std::vector<const char*> words(argv, argv + argc);
+  if (const std::string wrong = resolve_command(app, words); !wrong.empty()) return Ends{2, wrong};
   std::string chosen;
   try {
-    app.parse(argc, argv);
+    app.parse(argc, words.data());
   } catch (const CLI::ParseError& error) {
     std::ostringstream out, err;
     const bool asked = error.get_exit_code() == 0;

@@ -94,10 +94,11 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
         bool too_long = false;
         const auto parsed = read_duration(text, too_long);
         if (too_long) {
-          throw CLI::ValidationError(flag, printable(text) + " is longer than 30 days, which is the most");
+          throw CLI::ValidationError(flag, printable(text) + " is longer than the maximum of 30 days");
         }
         if (!parsed)
-          throw CLI::ValidationError(flag, "\"" + printable(text) + "\" is no duration; write 30s, 500ms, 2h or 1h30m");
+          throw CLI::ValidationError(
+              flag, "\"" + printable(text) + "\" is not a duration; use a value such as 30s, 500ms, 2h or 1h30m");
         value = *parsed;
       },
       help);
@@ -159,60 +160,71 @@ std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, c
 }
 
 void add_daemon(Flags& flags, Settings& s) {
-  flags.text("--daemon", s.daemon, "Where syzygyd answers gRPC: host:port, several separated by commas")
+  const Flags::Group group(flags, "Daemon connection");
+  flags.text("--daemon", s.daemon, "The daemon's gRPC address, host:port; separate several with commas")
       ->capture_default_str();
-  flags.yes("--tls", s.tls, "Speak TLS with the daemon");
+  flags.yes("--tls", s.tls, "Connect to the daemon with TLS");
   flags.text("--ca-file", s.ca_file, "PEM file of the authority that signed the daemon's certificate (implies --tls)");
-  flags.text("--cert-file", s.cert_file, "PEM file with a certificate of our own, where that says who we are");
-  flags.text("--key-file", s.key_file, "PEM file with its key");
-  flags.text("--server-name", s.server_name, "The name that the daemon's certificate must carry");
-  flags.text("--token-file", s.token_file, "File that holds the bearer token");
-  flags.yes("--insecure-token", s.insecure_token, "Send the token without TLS to other machines, too");
-  flags.duration("--connect-timeout", s.connect_timeout, "How long to wait for the first answer of any daemon [30s]");
+  flags.text("--cert-file", s.cert_file, "PEM file with the client certificate, for mutual TLS");
+  flags.text("--key-file", s.key_file, "PEM file with the client certificate's key");
+  flags.text("--server-name", s.server_name, "Host name to verify in the daemon's certificate");
+  flags.text("--token-file", s.token_file, "File that contains the bearer token");
+  flags.yes("--insecure-token", s.insecure_token, "Allow sending the token to a remote daemon without TLS");
+  flags.duration("--connect-timeout", s.connect_timeout,
+                 "How long to wait for a daemon or database that is unreachable at the start [30s]");
 }
 void add_output(Flags& flags, Settings& s) {
-  flags.one_of("--output", s.output, "How to print: text or json", {"text", "json"})->capture_default_str();
+  flags.one_of("--output", s.output, "Output format: text or json", {"text", "json"})->capture_default_str();
 }
 void add_target(Flags& flags, Settings& s) {
-  flags.text("--target", s.target, "The name that the clusters share for this application's schema, e.g. orders-prod");
+  flags.text("--target", s.target, "Name of the application's schema, the same in every cluster, e.g. orders-prod");
 }
 void add_party(Flags& flags, Settings& s) {
-  flags.text("--party", s.party, "The name of this cluster, e.g. eu-west; never a host's or a pod's");
+  flags.text("--party", s.party, "Stable name of this cluster, e.g. eu-west; not a host or pod name");
 }
 void add_round(Flags& flags, Settings& s) {
+  const Flags::Group group(flags, "Coordination");
   add_target(flags, s);
   add_party(flags, s);
-  flags.number("--quorum", s.quorum, "How many clusters must be here before anything is applied");
-  flags.list("--expect", s.expect, "Exactly which clusters must be here, instead of --quorum");
-  flags.text("--release", s.release, "The release that is being deployed");
-  flags.duration("--timeout", s.timeout, "How long to wait for the others; never cuts off a running apply [30m]");
-  flags.duration("--lease", s.lease, "After which silence the others go on without this process [the daemon's: 15s]");
+  flags.number("--quorum", s.quorum, "Number of clusters that must join before migrations are applied");
+  flags.list("--expect", s.expect, "Names of the clusters that must join, instead of --quorum");
+  flags.text("--release", s.release, "Name of the release being deployed, e.g. v42");
+  flags.duration(
+      "--timeout", s.timeout,
+      "How long to wait for other clusters and the release gate; does not interrupt a running migration [30m]");
+  flags.duration("--lease", s.lease,
+                 "How long this process may be unresponsive before it is replaced [the daemon's default: 15s]");
   flags.yes("--voter-only", s.voter_only, "Count towards the quorum, but never apply");
-  flags.one_of("--on-divergence", s.on_divergence, "When parties hold different plans: wait or fail", {"wait", "fail"})
+  flags
+      .one_of("--on-divergence", s.on_divergence, "What to do if the clusters' plans differ: wait or fail",
+              {"wait", "fail"})
       ->capture_default_str();
   flags.text("--result", s.result_file, "Write the outcome as JSON to this file");
 }
 void add_vote(Flags& flags, Settings& s) {
-  flags.yes(
-      "--vote", s.vote,
-      "This cluster is through: its vote stands without this process, which ends at once where others are missing. "
-      "Whose vote is the last one stays, and applies");
-  flags.duration("--vote-for", s.vote_for, "How long a vote stands [7d]");
-  flags.duration("--hold", s.hold,
-                 "Keep post-deploy steps back for so long after the last instance of an older release has ended [0]");
+  const Flags::Group group(flags, "Release gate");
+  flags.yes("--vote", s.vote,
+            "Record that this cluster's rollout is complete. Exit immediately if other clusters have not voted; the "
+            "last voter applies the migrations");
+  flags.duration("--vote-for", s.vote_for, "How long the vote remains valid [7d]");
+  flags.duration(
+      "--hold", s.hold,
+      "Delay post-deploy migrations for this long after the last instance of an older release has stopped [0]");
   flags.yes("--unattended", s.unattended,
             "For scheduled runs: if no earlier release has reported, hold post-deploy steps until an operator runs "
             "syzygy presence confirm-gone --unreported");
 }
 void add_database(Flags& flags, Settings& s) {
+  const Flags::Group group(flags, "Database");
   flags.text("--database", s.database, "postgresql://user@host/db or sqlite:///path/file.db");
   flags.command("--password-command", s.password_command,
                 "Shell command that prints the database password, run for each new connection. Not read from "
                 "syzygy.toml");
-  flags.text("--application,--app", s.application, "Which application's schema in that database")
+  flags.text("--application,--app", s.application, "Application name, if several applications share the database")
       ->capture_default_str();
 }
 void add_replicas(Flags& flags, Settings& s) {
+  const Flags::Group group(flags, "Database");
   flags
       .each("--replica", s.replicas,
             "A standby of --database: check its locks before locking, and wait for its replay before reporting "
@@ -220,36 +232,42 @@ void add_replicas(Flags& flags, Settings& s) {
       ->type_name("URL");
 }
 void add_directory(Flags& flags, Settings& s) {
+  const Flags::Group group(flags, "Migrations");
   flags.text("--dir", s.dir, "The migrations directory");
   flags.text("--format", s.format,
-             "whose directory it is: golang-migrate, flyway, goose, dbmate, atlas, sqlx, prisma, diesel, supabase, "
-             "sql-migrate, tern, node-pg-migrate or plain [recognised]");
-  flags.each("--placeholder", s.placeholders, "NAME=VALUE of a placeholder of Flyway, over flyway.conf")
+             "Migration format: golang-migrate, flyway, goose, dbmate, atlas, sqlx, prisma, diesel, supabase, "
+             "sql-migrate, tern, node-pg-migrate or plain [detected]");
+  flags.each("--placeholder", s.placeholders, "A Flyway placeholder as NAME=VALUE; overrides flyway.conf")
       ->check([](const std::string& value) {
         const auto equals = value.find('=');
         return equals != std::string::npos && equals != 0 ? std::string() : "write it as NAME=VALUE";
       });
 }
 void add_dialect(Flags& flags, Settings& s) {
-  flags.one_of("--dialect", s.dialect, "postgresql or sqlite [by --database, else postgresql]",
+  const Flags::Group group(flags, "Migrations");
+  flags.one_of("--dialect", s.dialect, "SQL dialect: postgresql or sqlite [that of --database, else postgresql]",
                {"postgresql", "sqlite"});
 }
 void add_deployment(Flags& flags, Settings& s, const std::string& before, const std::string& after) {
+  const Flags::Group group(flags, "Migrations");
   flags.yes("--pre-deploy", s.pre_deploy, before);
   flags.yes("--post-deploy", s.post_deploy, after);
 }
 void add_range(Flags& flags, Settings& s) {
-  flags.text("--to", s.to, "Forwards, up to and including this migration");
-  flags.text("--revert-to", s.revert_to, "Backwards: revert everything above this migration (zero: all)");
-  flags.yes("--allow-out-of-order", s.allow_out_of_order, "Apply pending migrations below the highest applied one");
+  const Flags::Group group(flags, "Migrations");
+  flags.text("--to", s.to, "Apply migrations up to and including this one");
+  flags.text("--revert-to", s.revert_to, "Revert all migrations after this one; zero reverts everything");
+  flags.yes("--allow-out-of-order", s.allow_out_of_order,
+            "Also apply pending migrations that are older than the newest applied one");
 }
 void add_stages(Flags& flags, Settings& s) {
+  const Flags::Group group(flags, "Migrations");
   flags.text("--stages-after", s.stages.after,
-             "Migrations up to this one are older than your use of stages: the next run applies them, whichever it is");
+             "Migrations up to this one need no stage; the next run of either stage applies them");
 }
 void add_actor(Flags& flags, Settings& s) {
-  flags.text("--reason", s.reason, "Why: kept in the history");
-  flags.text("--actor", s.actor, "Who does this [the user's name]");
+  flags.text("--reason", s.reason, "Reason, recorded in the history or audit log");
+  flags.text("--actor", s.actor, "Name to record for this action [the current user]");
 }
 void add_decision(Flags& flags, Settings& s) {
   add_actor(flags, s);

@@ -24,6 +24,22 @@ class Flags {
   // What syzygy.toml says of a key: nothing, or values as they would be typed; none where it is no such value.
   using Configured = std::function<std::optional<std::vector<std::string>>(const std::string& key)>;
 
+  // While it exists, --help lists the flags that are declared under this heading.
+  class Group {
+   public:
+    Group(Flags& flags, const std::string& heading)
+        : defaults_(flags.app_->option_defaults()), outer_(defaults_->get_group()) {
+      defaults_->group(heading);
+    }
+    ~Group() { defaults_->group(outer_); }
+    Group(const Group&) = delete;
+    Group& operator=(const Group&) = delete;
+
+   private:
+    CLI::OptionDefaults* defaults_;
+    std::string outer_;
+  };
+
   explicit Flags(CLI::App* app) : app_(app) {}
 
   CLI::Option* text(const std::string& flag, std::string& value, const std::string& help);
@@ -74,6 +90,13 @@ struct Commands {
 std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, const std::string& name,
                                          const std::string& help);
 
+// The exit codes of the commands that join a round.
+inline constexpr const char* kExitCodesHelp =
+    R"(Exit codes: 0 applied (by this or another party), nothing to do, or vote recorded; 2 usage; 65 invalid migrations or plan;
+66 database unreachable or refusing, nothing applied; 69 daemon unreachable; 75 a limit was reached, try again; 77 permission denied;
+80 a migration failed; 81 timed out waiting for the quorum; 82 the parties disagree; 83 aborted; 84 outcome unknown;
+85 timed out while another party is applying; 86 timed out at the release gate; 128+n interrupted by signal n.)";
+
 // `s` outlives the parsing.
 void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...
 void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // status, target, history, ...
@@ -94,8 +117,8 @@ void add_actor(Flags& flags, Settings& s);
 void add_decision(Flags& flags, Settings& s);  // that a daemon is told: why, by whom, and how to print the answer
 // --pre-deploy and --post-deploy, and what each means to this command.
 void add_deployment(Flags& flags, Settings& s,
-                    const std::string& before = "Only what old code survives: before the deployment",
-                    const std::string& after = "Only what had to wait: after the deployment");
+                    const std::string& before = "Only migrations that are safe while the old release runs",
+                    const std::string& after = "Only migrations that need the old release to have stopped");
 void add_range(Flags& flags, Settings& s);  // which of the pending migrations, or of the applied ones
 
 }  // namespace syzygy::cli

@@ -37,7 +37,7 @@ def _commands(binary: str, words: List[str], inherited_footer: str = "") -> Iter
     head, *paragraphs = re.split(r"\n\n+", text.strip())
     summary, usage = head.split("\nUsage: ")
     lists = [part for part in paragraphs if re.match(r"Positionals:|.*:\n  -", part)]
-    footer = "\n\n".join(part for part in paragraphs if part not in lists and not part.startswith("Subcommands:"))
+    footer = "\n\n".join(part for part in paragraphs if part not in lists and not re.match(r".*commands:\n", part))
     arguments = usage[usage.index("[OPTIONS]") :]
     name = " ".join(words)
     yield Command(name, summary, f"{name} {arguments}", _options("\n".join(lists) + "\n"), "" if footer == inherited_footer else footer)
