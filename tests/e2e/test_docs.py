@@ -24,7 +24,7 @@ REFERENCE = os.path.join(ROOT, "docs", "reference.md")
 
 # Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate.
 OTHERS = set(
-    """--keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
+    """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --no-check-order
     --only --installed --from-file --set""".split()
 )
