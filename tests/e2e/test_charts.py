@@ -398,6 +398,8 @@ class PlayedTest(unittest.TestCase):
         files = dict(USERS)
         eu.render("v1", files, settings)
         self.assertEqual(eu.job("Job").wait(BOUND), 0)
+        where = ("--target", "orders-prod", "--daemon", self.daemon.grpc)
+        self.assertEqual(syzygy("presence", "gate", "--mode", "off", *where, "--reason", "no instances run").code, 0)
         for number, (kind, stage) in enumerate({"Job": "pre_deploy", "CronJob": "post_deploy"}.items(), 2):
             with self.subTest(kind), postgres.connect("postgres") as database:
                 files[f"migrations/00{number}0_slow.sql"] = f"""-- syzygy:stage {stage}

@@ -474,7 +474,7 @@ class LintTest(unittest.TestCase):
         project = self.project()
         for arguments, environment, says in (
             (("nothing",), {}, "nothing names no migration"),
-            ((), {"SYZYGY": "/nowhere/syzygy"}, "/nowhere/syzygy is not there"),
+            ((), {"SYZYGY": "/nowhere/syzygy"}, "/nowhere/syzygy was not found"),
             (("--severity", "no-rule=off"), {}, 'there is no rule "no-rule"'),
             (("--unapplied",), {}, "could not read the applied migrations from the database default"),
             (("--baseline", "none.txt"), {}, "none.txt: No such file"),

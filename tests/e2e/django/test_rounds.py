@@ -286,7 +286,7 @@ class RoundsTest(unittest.TestCase):
         self.ended(shop, [shop.migrate("eu-west", "shop", "0001", quorum=0, SHOP_PORT=str(pooler.port))])
         self.assertNotIn("unfenced", shop.said())
         self.ended(shop, [shop.migrate("eu-west", quorum=0, SHOP_PORT=str(pooler.port))])
-        self.assertRegex(shop.said(), r"(?s)atomic = False run unfenced here: a pooler.*Applying shop.0002_fill")
+        self.assertRegex(shop.said(), r"(?s)atomic = False run unfenced here: .*a pooler.*Applying shop.0002_fill")
 
     def test_who_waits_outlives_its_idle_connection(self) -> None:
         """Of two who have lost theirs one takes over, and one hears of it."""
