@@ -82,6 +82,15 @@ class DatabaseSecretsTest(unittest.TestCase):
         passfile.chmod(0o660)
         self.assertEqual(self.plan(f"{self.url}?passfile={passfile}").code, DATABASE_ERROR)
 
+    def test_a_long_statement_probes_the_server_with_the_mounted_password_file(self) -> None:
+        passfile = Path(self.site.path("pgpass"))
+        passfile.write_text("*:*:*:shop:spring\n")
+        passfile.chmod(0o440)
+        self.site.write(m0002_slow="SELECT pg_sleep(12);\n")  # the first probe is due after 10 s
+        ended = self.migrate(f"{self.url}?passfile={passfile}")
+        self.assertEqual(ended.code, 0, ended.err)
+        self.assertNotRegex(ended.err, "has group or world access|no new connection")
+
     def test_the_authorities_of_the_system_verify_the_certificate_and_the_host(self) -> None:
         owner = os.stat(self.postgres.data)
         certificate, key = self_signed(f"{self.postgres.data}/server", "localhost")

@@ -240,7 +240,7 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
       auto connection = attempt(conninfo + address::conninfo(files.overrides()), address.timeout, quit);
       if (connection) {
         if (!where.empty()) one.emplace_back("hostaddr", where);
-        return PostgresConnected{std::move(*connection), std::move(conninfo), std::move(one)};
+        return PostgresConnected{std::move(*connection), std::move(one)};
       }
       NotConnected why = std::move(connection.error());
       why.words = address::without(files.with_original_names(std::move(why.words)), address.secrets);

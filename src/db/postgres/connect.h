@@ -44,8 +44,7 @@ struct NotConnected {
 
 struct PostgresConnected {
   PostgresConnection connection;
-  std::string conninfo;     // with which this very server is reached again
-  address::Pairs keywords;  // the same
+  address::Pairs keywords;  // with which this very server is reached again
 };
 std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAddress& address,
                                                                 const std::stop_token& quit);

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "address/secret_files.h"
 #include "db/pacing.h"
 
 namespace syzygy::migration {
@@ -111,7 +112,10 @@ class Cancellation {
 // refusal included.
 class PostgresSession::Probe {
  public:
-  Probe(const std::string& conninfo, Duration max) : connection_(PQconnectStart(conninfo.c_str())), max_(max) {
+  Probe(const address::Pairs& keywords, Duration max)
+      : files_(keywords),
+        connection_(PQconnectStart((address::conninfo(keywords) + address::conninfo(files_.overrides())).c_str())),
+        max_(max) {
     if (connection_ != nullptr) PQsetErrorVerbosity(connection_.get(), PQERRORS_VERBOSE);
   }
   // nullopt: not known yet.
@@ -133,6 +137,7 @@ class PostgresSession::Probe {
     return connection_ != nullptr && !read_verbose(PQerrorMessage(connection_.get())).state.empty();
   }
 
+  address::SecretFiles files_;
   PostgresConnection connection_;
   PostgresPollingStatusType next_ = PGRES_POLLING_WRITING;
   Steady::time_point began_ = Steady::now();
@@ -189,7 +194,7 @@ class PostgresSession::Patience {
   }
   void probe() {
     const Duration tell_after = session_.limits_.tell_after;
-    if (!probe_) probe_.emplace(session_.conninfo_, std::min(kProbeMax, tell_after));
+    if (!probe_) probe_.emplace(session_.keywords_, std::min(kProbeMax, tell_after));
     const auto answers = probe_->answers();
     if (!answers) return;
     probe_.reset();
@@ -225,7 +230,6 @@ struct PostgresSession::Exchange {
 PostgresSession::PostgresSession(PostgresConnected connected, const PostgresAddress& address, PostgresLimits limits)
     : connection_(std::move(connected.connection)),
       limits_(std::move(limits)),
-      conninfo_(std::move(connected.conninfo)),
       keywords_(std::move(connected.keywords)),
       secrets_(address.secrets) {
   PQsetnonblocking(connection_.get(), 1);

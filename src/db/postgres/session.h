@@ -102,7 +102,6 @@ class PostgresSession {
 
   PostgresConnection connection_;
   PostgresLimits limits_;
-  std::string conninfo_;
   address::Pairs keywords_;
   std::vector<std::string> secrets_;
   Exchange* current_ = nullptr;
