@@ -197,7 +197,7 @@ class _Migrate:
             django_migrate.Command.handle(self.command, **{**self.options, **changes})
         finally:
             django_migrate.MigrationExecutor = before
-        self.options["skip_checks"] = True  # once is enough
+            self.options["skip_checks"] = True  # Django 4.2 runs the system checks in each call; planning ends with an exception
 
     def cancel(self) -> None:
         """Stops the statement that the main thread waits for. Called by another thread."""
