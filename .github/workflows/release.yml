@@ -79,8 +79,36 @@ jobs:
           git config --global --add safe.directory "$PWD"
           ./dev check
 
+  images:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {machine: ubuntu-24.04, architecture: amd64}
+          - {machine: ubuntu-24.04-arm, architecture: arm64}
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 120
+    env:
+      ARCHITECTURE: ${{ matrix.architecture }}
+    steps:
+      - uses: actions/checkout@v4
+      - name: Build the image, and that of the client alone
+        run: |
+          arguments=(--build-arg SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)")
+          docker build "${arguments[@]}" --tag "both:$ARCHITECTURE" .
+          docker build "${arguments[@]}" --tag "client:$ARCHITECTURE" --target client .
+          docker run --rm "both:$ARCHITECTURE" syzygyd --version
+          docker run --rm "client:$ARCHITECTURE" --version
+          docker save --output "$ARCHITECTURE.tar" "both:$ARCHITECTURE" "client:$ARCHITECTURE"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: images-${{ matrix.architecture }}
+          path: ${{ matrix.architecture }}.tar
+          if-no-files-found: error
+          overwrite: true
+
   publish:
-    needs: [packages, checks]
+    needs: [packages, checks, images]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release
@@ -93,7 +121,13 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
+          pattern: ubuntu-*
           path: built
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: images-*
+          path: images
+          merge-multiple: true
       - name: One folder, one list of checksums
         run: |
           mkdir dist wheels
@@ -102,16 +136,6 @@ jobs:
           cp dist/*.whl wheels/
       - name: The Python client
         run: python3 client/python/for_release.py "$RUNNER_TEMP/client" && pipx run build --outdir wheels "$RUNNER_TEMP/client"
-      - name: The image, and that of the client alone
-        id: images
-        run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}" version=$(./dev version)
-          arguments=(--build-arg SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)")
-          docker build "${arguments[@]}" --tag "$image:$version" .
-          docker build "${arguments[@]}" --tag "$image-client:$version" --target client .
-          docker run --rm "$image:$version" syzygyd --version
-          docker run --rm "$image-client:$version" --version
-          printf '%s\n' "image=$image" "version=$version" >>"$GITHUB_OUTPUT"
       - uses: actions/attest-build-provenance@v2
         with:
           subject-path: dist/*
@@ -135,21 +159,29 @@ jobs:
         id: pushed
         env:
           TOKEN: ${{ github.token }}
-          IMAGE: ${{ steps.images.outputs.image }}
-          VERSION: ${{ steps.images.outputs.version }}
         run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}" version=$(./dev version)
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          docker push "$IMAGE:$VERSION"
-          docker push "$IMAGE-client:$VERSION"
-          digest() { docker image inspect --format '{{index .RepoDigests 0}}' "$1" | cut -d @ -f 2; }
-          printf '%s\n' "both=$(digest "$IMAGE:$VERSION")" "client=$(digest "$IMAGE-client:$VERSION")" >>"$GITHUB_OUTPUT"
+          for archive in images/*.tar; do docker load --input "$archive"; done
+          push() {
+            for architecture in amd64 arm64; do
+              docker tag "$1:$architecture" "$2-$architecture"
+              docker push "$2-$architecture"
+            done
+            docker buildx imagetools create --tag "$2" "$2-amd64" "$2-arm64"
+            digest=$(docker buildx imagetools inspect --format '{{json .Manifest}}' "$2" | jq -r .digest)
+            echo "$1=$digest" >>"$GITHUB_OUTPUT"
+          }
+          push both "$image:$version"
+          push client "$image-client:$version"
+          echo "image=$image" >>"$GITHUB_OUTPUT"
       - uses: actions/attest-build-provenance@v2
         with:
-          subject-name: ${{ steps.images.outputs.image }}
+          subject-name: ${{ steps.pushed.outputs.image }}
           subject-digest: ${{ steps.pushed.outputs.both }}
       - uses: actions/attest-build-provenance@v2
         with:
-          subject-name: ${{ steps.images.outputs.image }}-client
+          subject-name: ${{ steps.pushed.outputs.image }}-client
           subject-digest: ${{ steps.pushed.outputs.client }}
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
