@@ -44,7 +44,8 @@ std::vector<Kind> kinds() {
   std::set<std::string> commands;
   std::set<std::size_t> seen_commands;
   std::set<EventKind> seen_events;
-  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+  const auto lacks_a_command = [&] { return seen_commands.size() < std::variant_size_v<Command>; };
+  for (std::uint64_t seed = 1; seed <= 12 || (lacks_a_command() && seed <= 200); ++seed) {
     Chaos chaos(seed);
     Record record;
     record.target = TargetName{"orders"};
