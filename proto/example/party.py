@@ -1,6 +1,6 @@
-"""party.py HOST:PORT TARGET PARTY: joins a round of two, says who has come until both have, and leaves.
+"""party.py HOST:PORT TARGET PARTY: joins a round of two, prints the members until both have joined, and leaves.
 
-Made from the proto alone, as a client in any language is. In a copy of this folder, with PROTO the one above it:
+It needs only the proto file, like a client in any language. Run this in a copy of this folder, with PROTO set to the original's parent:
 
     pip install grpcio-tools
     python -m grpc_tools.protoc -I "$PROTO" --python_out=. --grpc_python_out=. syzygy/v1/syzygy.proto

@@ -514,13 +514,13 @@ TEST(Backlog, WhatComesWhileOneWaitsIsToldWithIt) {
     updates.push_back(update_of(r));
     EXPECT_EQ(backlog.put(updates.back()), 0U);
   }
-  const auto untold = backlog.take();
-  ASSERT_TRUE(untold);
+  const auto unsent = backlog.take();
+  ASSERT_TRUE(unsent);
   EXPECT_FALSE(backlog.take()) << "told";
-  EXPECT_EQ(untold->state, updates.back().state) << "the very object: no copy";
-  EXPECT_FALSE(untold->gap);
-  ASSERT_EQ(untold->events.size(), updates.size());
-  for (std::size_t i = 0; i < updates.size(); ++i) EXPECT_EQ(untold->events[i], updates[i].events);
+  EXPECT_EQ(unsent->state, updates.back().state) << "the very object: no copy";
+  EXPECT_FALSE(unsent->gap);
+  ASSERT_EQ(unsent->events.size(), updates.size());
+  for (std::size_t i = 0; i < updates.size(); ++i) EXPECT_EQ(unsent->events[i], updates[i].events);
 }
 
 TEST(Backlog, BeyondItsLimitsOnlyTheNewestStateIsLeftAndSaysSo) {
@@ -529,19 +529,19 @@ TEST(Backlog, BeyondItsLimitsOnlyTheNewestStateIsLeftAndSaysSo) {
   EXPECT_EQ(backlog.put(update_of(Backlog::kUpdatesMax + 1)), Backlog::kUpdatesMax + 1);
   const engine::Update after = update_of(Backlog::kUpdatesMax + 2);
   EXPECT_EQ(backlog.put(after), 0U);
-  auto untold = backlog.take();
-  ASSERT_TRUE(untold);
-  EXPECT_TRUE(untold->gap);
-  EXPECT_EQ(untold->state, after.state);
-  EXPECT_EQ(untold->events, std::vector{after.events});
+  auto unsent = backlog.take();
+  ASSERT_TRUE(unsent);
+  EXPECT_TRUE(unsent->gap);
+  EXPECT_EQ(unsent->state, after.state);
+  EXPECT_EQ(unsent->events, std::vector{after.events});
 
   EXPECT_EQ(backlog.put(update_of(5'000, 4'000)), 0U) << "one update is told whole, however long";
   EXPECT_EQ(backlog.put(update_of(5'001)), 2U);
-  untold = backlog.take();
-  ASSERT_TRUE(untold);
-  EXPECT_TRUE(untold->gap);
-  EXPECT_EQ(untold->state->record.revision, Revision(5'001));
-  EXPECT_TRUE(untold->events.empty());
+  unsent = backlog.take();
+  ASSERT_TRUE(unsent);
+  EXPECT_TRUE(unsent->gap);
+  EXPECT_EQ(unsent->state->record.revision, Revision(5'001));
+  EXPECT_TRUE(unsent->events.empty());
 }
 
 TEST(Backlog, AGapIsKeptUntilItIsTold) {

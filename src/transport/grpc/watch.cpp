@@ -139,7 +139,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
 
 // Updates of one target, in order.
 struct TargetQueue {
-  using Item = wire::Untold;
+  using Item = wire::Unsent;
   wire::Backlog backlog;
 
   void put(const engine::Update& update, std::atomic<std::uint64_t>& gaps) {

@@ -57,10 +57,10 @@ bool TargetStream::next(std::vector<Bytes>& pieces) {
     pieces.push_back(greeting());
     return true;
   }
-  const auto untold = backlog_.take();
-  if (!untold) return false;
-  pieces = cache_.encode(*untold);
-  pieces.insert(pieces.begin(), event_head(*untold->state));
+  const auto unsent = backlog_.take();
+  if (!unsent) return false;
+  pieces = cache_.encode(*unsent);
+  pieces.insert(pieces.begin(), event_head(*unsent->state));
   pieces.push_back(event_end());
   return true;
 }

@@ -31,7 +31,7 @@ std::optional<Seen> parse_event_id(std::string_view id);
 class StateCache {
  public:
   Response respond(const engine::TargetStatePtr& state);  // a GetTargetResponse
-  std::vector<Bytes> encode(const wire::Untold& untold) { return cache_.encode(untold); }
+  std::vector<Bytes> encode(const wire::Unsent& unsent) { return cache_.encode(unsent); }
 
  private:
   wire::Encoded<engine::TargetState> whole_;

@@ -1,9 +1,8 @@
-// backlog.h - what one watcher has not been told yet: the newest state, and every event that led to it.
+// backlog.h - the updates not yet sent to one watcher: the newest state and every event that led to it.
 //
-// Updates that come while one waits are told together with it. So a watcher is sent whole states as fast as he takes
-// them and no faster, however fast the target moves, and still hears of every event, in order. Beyond kUpdatesMax or
-// kEventsMax only the newest state is left, with `gap`. Nothing is copied: all watchers share states and events.
-// One thread at a time.
+// Pending updates are merged, so a watcher receives states at its own pace and still gets every event in order. Beyond
+// kUpdatesMax or kEventsMax only the newest state is kept, with `gap` set. Nothing is copied: all watchers share the
+// states and events. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +16,7 @@ namespace syzygy::wire {
 
 using EventsPtr = std::shared_ptr<const std::vector<round::Event>>;
 
-struct Untold {
+struct Unsent {
   engine::TargetStatePtr state;
   std::vector<EventsPtr> events;  // none of them null or empty
   bool gap = false;
@@ -26,15 +25,15 @@ struct Untold {
 class Backlog {
  public:
   static constexpr std::size_t kUpdatesMax = 64;
-  static constexpr std::size_t kEventsMax = 1'000;  // but a single update is always told whole
+  static constexpr std::size_t kEventsMax = 1'000;  // a single update is never truncated
 
-  // Returns how many updates will not be told because of this one.
+  // Returns the number of updates that were dropped as a result.
   std::size_t put(const engine::Update& update);
-  // Everything; nullopt: there is nothing.
-  std::optional<Untold> take();
+  // Removes and returns everything pending; nullopt if there is nothing.
+  std::optional<Unsent> take();
 
  private:
-  std::optional<Untold> untold_;
+  std::optional<Unsent> unsent_;
   std::size_t events_ = 0;
 };
 

@@ -90,7 +90,7 @@ std::optional<access::IdentityPtr> Bearer::who(std::string_view authorization,
       if (same(proof, entry.proof)) found = entry.identity;
     }
   }
-  for (const std::string& token : known.tokens) {  // all of them: which one it was takes no other time
+  for (const std::string& token : known.tokens) {  // no early exit, so that timing does not reveal the match
     if (same(given, token)) found = access::IdentityPtr();
   }
   return found;

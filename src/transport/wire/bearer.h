@@ -1,8 +1,8 @@
-// bearer.h - who calls, by bearer token or client certificate: what guards both ports.
+// bearer.h - authenticates callers on both ports, by bearer token or client certificate.
 //
-// What it knows are the lines of a token file (access/credentials.h): entries with a name, and tokens of the old kind,
-// which may do everything; one, or two while one replaces the other. Compared in constant time; never logged. Without
-// any line everybody is accepted. Threads: any, replace() too; copies share what they accept.
+// Holds the lines of a token file (access/credentials.h): named entries, and unnamed tokens with full access (one, or
+// two during a rotation). Tokens are compared in constant time and never logged. With no lines, every caller is
+// accepted. Thread-safe, including replace(); copies share their credentials.
 #pragma once
 
 #include <memory>
@@ -18,10 +18,10 @@ namespace syzygy::wire {
 class Bearer {
  public:
   Bearer() : Bearer(std::string()) {}         // none configured
-  explicit Bearer(const std::string& lines);  // REQUIRES: checked before
+  explicit Bearer(const std::string& lines);  // REQUIRES: `lines` has been validated
 
-  // `authorization` is the value of that header: "Bearer TOKEN", the scheme in any case. `certificate`: the names in
-  // the client's, which counts only where no token came. Nullopt: nobody whom it knows.
+  // `authorization` is the header's value, "Bearer TOKEN"; the scheme is case-insensitive. `certificate` holds the
+  // names in the client certificate, which is used only if there is no token. Returns nullopt for an unknown caller.
   [[nodiscard]] std::optional<access::IdentityPtr> who(std::string_view authorization,
                                                        std::span<const std::string> certificate = {}) const;
   [[nodiscard]] bool accepts(std::string_view authorization) const { return who(authorization).has_value(); }

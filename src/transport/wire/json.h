@@ -1,7 +1,7 @@
-// json.h - Protobuf's JSON mapping: lowerCamelCase out, both spellings in, unknown fields refused.
+// json.h - Protobuf's JSON mapping. Output is lowerCamelCase; input may use either spelling, but no unknown fields.
 //
-// Out: fields that have their default value are left out, 64-bit numbers are strings, bytes that are not UTF-8 cannot
-// occur. In: any bytes; an error names what is wrong and where. Pure; any thread.
+// Output omits fields with default values, writes 64-bit numbers as strings and is always valid UTF-8. Input may be
+// arbitrary bytes; an error gives the problem and its position. Pure and thread-safe.
 #pragma once
 
 #include <string>

@@ -26,16 +26,14 @@ std::unexpected<Error> invalid(const std::string& field, std::string_view why) {
 
 std::unexpected<Error> unknown_enum(const std::string& field, int value, std::string_view known) {
   return failure(ErrorCode::kInvalidArgument, "ENUM_UNKNOWN",
-                 fmt::format("{} has the value {}, which this daemon ({}) does not know here. It takes: {}.", field,
+                 fmt::format("{} has the value {}, which this daemon ({}) does not support. Valid values: {}.", field,
                              value, kVersion, known),
                  {{"field", field}, {"value", std::to_string(value)}});
 }
 
 Result<round::RequestId> request_id(bool present, const v1::RequestId& id) {
   if (!present) {
-    return missing("request",
-                   "every change names itself by {incarnation, sequence}, so that a retry has the effect "
-                   "of one");
+    return missing("request", "set {incarnation, sequence}, so that the request can be retried safely");
   }
   return round::RequestId{IncarnationId(id.incarnation()), id.sequence()};
 }
@@ -74,9 +72,9 @@ Result<Step> step_of(const v1::Step& message, const std::string& field) {
 
 Result<std::vector<Step>> steps_of(const google::protobuf::RepeatedPtrField<v1::Step>& messages,
                                    const std::string& field) {
-  // Before anything is copied: a request of 8 MiB holds millions of empty steps.
+  // Check before copying: a request of 8 MiB can hold millions of empty steps.
   if (std::cmp_greater(messages.size(), kPlanStepsMax)) {
-    return invalid(field, fmt::format("{} steps; at most {} are taken", messages.size(), kPlanStepsMax));
+    return invalid(field, fmt::format("{} steps; at most {} are allowed", messages.size(), kPlanStepsMax));
   }
   std::vector<Step> steps;
   steps.reserve(static_cast<std::size_t>(messages.size()));
@@ -122,13 +120,13 @@ Result<round::Quorum> quorum_of(const v1::Quorum& message, const std::string& fi
   }
   quorum.parties = message.parties();
   if (quorum.roster.empty()) {
-    if (quorum.parties == 0) return invalid(field, "it must say how many parties (at least 1), or name them");
+    if (quorum.parties == 0) return invalid(field, "set parties (at least 1) or roster");
     return quorum;
   }
   const auto named = static_cast<std::uint32_t>(quorum.roster.size());
   if (quorum.parties != 0 && quorum.parties != named) {
     return invalid(field,
-                   fmt::format("it asks for {} parties and names {}; give one of the two", quorum.parties, named));
+                   fmt::format("parties is {} but roster has {} names; set only one of them", quorum.parties, named));
   }
   quorum.parties = named;
   return quorum;
@@ -197,7 +195,7 @@ Result<round::Memory> memory_of(const std::string& target, const v1::Memory& mes
   if (!quorum) return unexpected(std::move(quorum.error()));
   round.quorum = *std::move(quorum);
   if (was.state() <= v1::ROUND_STATE_UNSPECIFIED || was.state() > v1::ROUND_STATE_SUPERSEDED) {
-    return unknown_enum("memory.round.state", was.state(), "the states of a round");
+    return unknown_enum("memory.round.state", was.state(), "ROUND_STATE_GATHERING to ROUND_STATE_SUPERSEDED");
   }
   round.state = static_cast<round::State>(was.state() - v1::ROUND_STATE_GATHERING);
   round.applier = IncarnationId(was.applier());
@@ -224,7 +222,8 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
       break;
     case v1::Finding::KIND_OUTCOME:
       finding.kind = Kind::kOutcome;
-      if (!message.has_outcome()) return missing("finding.outcome", "KIND_OUTCOME says what stands in the target");
+      if (!message.has_outcome())
+        return missing("finding.outcome", "KIND_OUTCOME requires the outcome recorded in the target");
       break;
     case v1::Finding::KIND_BEGUN:
       finding.kind = Kind::kBegun;
@@ -248,7 +247,7 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
   }
   if (std::cmp_greater(message.committed_size(), kPlanStepsMax)) {
     return invalid("finding.committed",
-                   fmt::format("{} steps; at most {} are taken", message.committed_size(), kPlanStepsMax));
+                   fmt::format("{} steps; at most {} are allowed", message.committed_size(), kPlanStepsMax));
   }
   for (const std::string& step : message.committed()) finding.committed.emplace_back(step);
   finding.sessions_gone = message.sessions_gone();
@@ -258,7 +257,7 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
 
 }  // namespace
 
-// Reads `expression` into `name`, or returns its error: the same three lines for every field that can be refused.
+// Assigns the value of `expression` to `name`, or returns its error.
 #define SYZYGY_READ(name, expression)                           \
   auto name##_result = (expression);                            \
   if (!name##_result) return unexpected(name##_result.error()); \
@@ -268,11 +267,11 @@ Result<Duration> to_duration(const google::protobuf::Duration& duration, const s
   constexpr std::int64_t kSecondsMax = 315'576'000'000;  // 10,000 years: Protobuf's own limit
   if (duration.seconds() < 0 || duration.nanos() < 0) {
     return failure(ErrorCode::kInvalidArgument, "DURATION_INVALID",
-                   fmt::format("{} is negative; give a duration of 0 or more.", field), {{"field", field}});
+                   fmt::format("{} is negative; specify a duration of 0 or more.", field), {{"field", field}});
   }
   if (duration.seconds() > kSecondsMax || duration.nanos() > 999'999'999) {
     return failure(ErrorCode::kInvalidArgument, "DURATION_INVALID",
-                   fmt::format("{} is not a duration: at most {} s and 999999999 ns.", field, kSecondsMax),
+                   fmt::format("{} is out of range: the maximum is {} s and 999999999 ns.", field, kSecondsMax),
                    {{"field", field}});
   }
   return Duration{duration.seconds() * 1'000 + (duration.nanos() + 999'999) / 1'000'000};
@@ -289,7 +288,7 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
     SYZYGY_READ(plan, plan_of(request.target(), request.plan()));
     join.plan = std::move(plan);
     for (const v1::Step& step : request.plan().steps()) {
-      // A name that cannot be shown keeps no migration from running.
+      // An invalid display name must not prevent a migration from running.
       if (step.name().empty() || !check_name("step", step.name())) continue;
       join.step_names[{StepId(step.id()), step.content()}] = step.name();
     }
@@ -342,7 +341,7 @@ Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
   switch (request.claim()) {
     case v1::ConfirmRequest::CLAIM_COMPLETE:
       confirm.claim = round::Claim::kComplete;
-      if (!request.has_finding()) return missing("finding", "a complete claim says what it found in the target");
+      if (!request.has_finding()) return missing("finding", "CLAIM_COMPLETE requires it");
       break;
     case v1::ConfirmRequest::CLAIM_REFUSED:
       confirm.claim = round::Claim::kRefused;
@@ -393,7 +392,7 @@ Result<std::optional<round::Activity>> activity_of(const v1::StepProgress& progr
 }  // namespace
 
 Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
-  if (!request.has_progress()) return missing("progress", "it says which step the applier is at");
+  if (!request.has_progress()) return missing("progress", "set it to the applier's current step");
   SYZYGY_READ(activity, activity_of(request.progress()));
   return TargetCommand{request.target(), round::Progressed{.round = RoundId(request.round_id()),
                                                            .incarnation = IncarnationId(request.incarnation()),
@@ -503,10 +502,10 @@ Result<TargetCommand> to_command(const v1::ResolveRequest& request) {
       finish.verdict = round::State::kFailed;
       break;
     case v1::ROUND_STATE_UNSPECIFIED:
-      // The target's own outcome decides, where there is one; the operator's word only where there is none.
+      // An outcome recorded in the target takes precedence over the operator's verdict.
       if (!finish.found) {
         return missing("verdict",
-                       "where the target has no outcome of its own, the operator says which it was, "
+                       "the target database records no outcome, so specify "
                        "ROUND_STATE_SUCCEEDED or ROUND_STATE_FAILED");
       }
       finish.verdict = finish.found->state;
@@ -537,14 +536,14 @@ Result<TargetCommand> to_command(const v1::SetTargetRequest& request) {
     set.known_only = !request.new_name();
     if (set.reason.empty()) set.reason = request.excuse().reason();
   } else if (request.has_excuse_for()) {
-    return missing("excuse.party", "excuse_for says for how long, excuse.party says whom");
+    return missing("excuse.party", "excuse_for requires the party to excuse");
   }
   if (request.has_rebind()) {
     set.rebind = binding_of(request.rebind());
-    if (!set.rebind) return missing("rebind", "it says which database the target is from now on");
+    if (!set.rebind) return missing("rebind", "set the identity of the target's new database");
   }
   if (!set.change_pin && !set.excuse && !set.rebind) {
-    return missing("pin", "nothing is asked for; give pin, excuse or rebind");
+    return missing("pin", "set at least one of pin, excuse and rebind");
   }
   return TargetCommand{request.target(), std::move(set)};
 }

@@ -1,9 +1,9 @@
-// request.h - requests of the API as commands of the core: what both transports do before they call api::Service.
+// request.h - converts API requests to core commands. Both transports do this before calling api::Service.
 //
-// Refuses what the core's types cannot express: a missing message, an unknown or unspecified enum value, a negative
-// duration, a roster with a party twice. Names, sizes and ranges are api::Service's to judge. Errors:
-// kInvalidArgument, reasons FIELD_MISSING, FIELD_INVALID, ENUM_UNKNOWN, DURATION_INVALID, with the field's path in
-// metadata["field"] ("plan.steps[3].stage"). Pure; any thread.
+// Rejects what the core's types cannot express: a missing message, an unknown or unspecified enum value, a negative
+// duration, a duplicate party in a roster. api::Service validates names, sizes and ranges. Errors: kInvalidArgument
+// with reason FIELD_MISSING, FIELD_INVALID, ENUM_UNKNOWN or DURATION_INVALID, and the field's path in metadata["field"]
+// ("plan.steps[3].stage"). Pure and thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -47,11 +47,10 @@ Result<BarrierCommand> to_command(const v1::AwaitRequest& request);
 Result<BarrierCommand> to_command(const v1::SeverBarrierRequest& request);
 Result<BarrierCommand> to_command(const v1::LeaveBarrierRequest& request);
 
-// Whole milliseconds, rounded up, so that the shortest duration is not taken for "the default". `field` is for the
-// error.
+// Rounds up to whole milliseconds, so that a tiny duration does not become 0, the default. `field` is used in errors.
 Result<Duration> to_duration(const google::protobuf::Duration& duration, const std::string& field);
 
-// 0: the default; more than the most: the most.
+// Returns the default for 0, and caps larger values at the maximum.
 std::size_t page_size(std::uint32_t asked);
 
 }  // namespace syzygy::wire

@@ -149,7 +149,7 @@ void write(const round::Round& r, const round::Outcome& outcome, v1::Outcome* me
   message->set_failed_step(outcome.failed_step.value);
   message->set_exit_code(outcome.exit_code);
   message->set_steps_done(outcome.steps_done);
-  // Who looked afterwards is not who ran it.
+  // Name the party that ran the plan, not one that later determined the outcome.
   message->set_applier_party(api::ran_by(r).value);
   message->set_token(outcome.token.value);
   message->set_in_target(outcome.in_target);
@@ -281,8 +281,9 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
 Result<void> accepted(const engine::TargetAnswer& answer) {
   if (answer.reply.error) return std::unexpected(*answer.reply.error);
   if (answer.reply.verdict == round::Verdict::kRefused) {
-    return failure(ErrorCode::kInternal, "REFUSED_WITHOUT_REASON",
-                   "The daemon refused this and did not say why: a defect; please report it with the daemon's log.");
+    return failure(
+        ErrorCode::kInternal, "REFUSED_WITHOUT_REASON",
+        "Internal error: the request was refused without a reason. Please report this with the daemon's log.");
   }
   return {};
 }

@@ -1,7 +1,7 @@
-// response.h - what the core knows, as messages of the API: states, events, summaries, and the answers to commands.
+// response.h - converts core states, events, summaries and replies to API messages.
 //
-// A v1::Target is a function of its TargetState alone (remaining leases are counted from the instant of its commit,
-// `now`), so that everybody who is shown one state is shown the same bytes: see update_cache.h. Pure; any thread.
+// A v1::Target depends only on its TargetState (remaining lease times count from the commit time, `now`), so one state
+// always has the same encoding. update_cache.h relies on this. Pure and thread-safe.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@ namespace syzygy::wire {
 
 v1::Target to_proto(const engine::TargetState& state);
 v1::TargetSummary to_summary(const engine::TargetState& state);
-// What a list says beside its targets: what time it is, and what is wrong with the daemon.
+// Adds the current time and the daemon's readiness to a list response.
 void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response);
 v1::Event to_proto(const round::Event& event);
 v1::RoundState to_proto(round::State state);
@@ -22,7 +22,7 @@ v1::Plan to_proto(const Plan& plan);
 google::protobuf::Duration to_proto(Duration duration);
 google::protobuf::Timestamp to_proto(Instant instant);
 
-// The answers. A command that the core refused (Verdict kRefused) is an error, and then nothing is written.
+// If the core refused the command (Verdict kRefused), these return an error and leave `response` unchanged.
 Result<void> to_response(const engine::TargetAnswer& answer, v1::JoinResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::RenewResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ConfirmResponse* response);

@@ -22,20 +22,20 @@ v1::WatchTargetResponse response_of(const std::vector<round::Event>& events) {
   return message;
 }
 
-// In binary, messages that are written one after the other are one message.
+// Concatenated binary messages parse as one merged message.
 template <class Object>
 std::string binary(const Object& object) {
   return response_of(object).SerializeAsString();
 }
 
-// {"target":{...}  - the brace at its end is left to whoever says more.
+// Returns {"target":{...} without the closing brace, so that the caller can append fields.
 std::string open_json(const engine::TargetState& state) {
   std::string json = to_json(response_of(state));
   json.pop_back();
   return json;
 }
 
-// What stands within the brackets of {"events":[...]}.
+// Returns the text between the brackets of {"events":[...]}.
 std::string list_json(const std::vector<round::Event>& events) {
   constexpr std::string_view kBefore = R"({"events":[)";
   constexpr std::string_view kAfter = "]}";
@@ -51,7 +51,7 @@ Bytes gap_binary() {
 
 }  // namespace
 
-std::vector<Bytes> UpdateCache::encode(const Untold& untold) {
+std::vector<Bytes> UpdateCache::encode(const Unsent& unsent) {
   static const Bytes kGapBinary = gap_binary();
   static const Bytes kEvents = constant(R"(,"events":[)");
   static const Bytes kComma = constant(",");
@@ -61,19 +61,19 @@ std::vector<Bytes> UpdateCache::encode(const Untold& untold) {
 
   std::vector<Bytes> pieces;
   if (form_ == Form::kBinary) {
-    pieces.push_back(states_.of(untold.state, binary<engine::TargetState>));
-    for (const EventsPtr& events : untold.events)
+    pieces.push_back(states_.of(unsent.state, binary<engine::TargetState>));
+    for (const EventsPtr& events : unsent.events)
       pieces.push_back(events_.of(events, binary<std::vector<round::Event>>));
-    if (untold.gap) pieces.push_back(kGapBinary);
+    if (unsent.gap) pieces.push_back(kGapBinary);
     return pieces;
   }
-  pieces.push_back(states_.of(untold.state, open_json));
-  for (const EventsPtr& events : untold.events) {
-    pieces.push_back(&events == &untold.events.front() ? kEvents : kComma);
+  pieces.push_back(states_.of(unsent.state, open_json));
+  for (const EventsPtr& events : unsent.events) {
+    pieces.push_back(&events == &unsent.events.front() ? kEvents : kComma);
     pieces.push_back(events_.of(events, list_json));
   }
-  if (!untold.events.empty()) pieces.push_back(kEventsEnd);
-  if (untold.gap) pieces.push_back(kGap);
+  if (!unsent.events.empty()) pieces.push_back(kEventsEnd);
+  if (unsent.gap) pieces.push_back(kGap);
   pieces.push_back(kEnd);
   return pieces;
 }

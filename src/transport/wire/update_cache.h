@@ -1,10 +1,8 @@
-// update_cache.h - one serialisation of a state, and of the events of a commit, for all who watch, so that 10,000
-// watchers cost one.
+// update_cache.h - serialises each state and each commit's events once, however many watchers there are.
 //
-// The engine hands the same objects to every watcher; a message to one of them, a v1::WatchTargetResponse in binary or
-// JSON, is put together from pieces that all of them share. A fixed number of slots, each found by the object's address
-// and checked against the object itself: a slot that is taken by another object is overwritten, and the cost is one
-// serialisation more. Threads: any, together.
+// The engine passes the same objects to every watcher, so each v1::WatchTargetResponse (binary or JSON) is assembled
+// from shared pieces. The cache has a fixed number of slots, indexed by the object's address and checked against the
+// object itself. A collision overwrites the slot and costs one more serialisation. Thread-safe.
 #pragma once
 
 #include <array>
@@ -24,14 +22,14 @@ using Bytes = std::shared_ptr<const std::string>;
 template <class Object>
 class Encoded {
  public:
-  // `make` gives the bytes of what is not encoded yet.
+  // Calls `make` to encode an object that is not cached.
   template <class Make>
   Bytes of(const std::shared_ptr<const Object>& object, Make make) {
     const auto address = reinterpret_cast<std::uintptr_t>(object.get());
     Slot& slot = slots_[(address >> 6U) % slots_.size()];
-    // Held while serialising: those who come for the same object meanwhile wait for it instead of doing it again.
+    // Held while serialising, so that concurrent callers wait for the result instead of repeating the work.
     const std::lock_guard lock(slot.mutex);
-    // lock() compares live objects: an address that was freed and used again is not taken for the old one.
+    // lock() compares live objects, so a reused address is not mistaken for the old object.
     if (!slot.bytes || slot.object.lock() != object) {
       slot.bytes = std::make_shared<const std::string>(make(*object));
       slot.object = object;
@@ -53,8 +51,8 @@ class UpdateCache {
   enum class Form { kBinary, kJson };
   explicit UpdateCache(Form form) : form_(form) {}
 
-  // To be sent one after the other.
-  std::vector<Bytes> encode(const Untold& untold);
+  // Returns the pieces of one message, in order.
+  std::vector<Bytes> encode(const Unsent& unsent);
 
  private:
   const Form form_;
