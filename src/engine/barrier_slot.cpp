@@ -41,7 +41,7 @@ Result<void> BarrierSlot::take(std::optional<Loaded> loaded, bool) {
   adopt(std::move(record));
   if (!frozen_) learn_wake(*record_);
 
-  // Somebody else wrote it: those whose generation ended meanwhile are told.
+  // Another daemon wrote the record: answer the waiters whose generation has ended.
   std::vector<std::pair<WaitId, barrier::Reply>> over;
   for (const auto& [id, wait] : waits_) {
     if (record_->state == barrier::State::kWaiting && wait.generation == record_->generation) continue;
@@ -81,7 +81,7 @@ void BarrierSlot::begin_wait(BarrierMachine::Asker asker, const barrier::Command
   const IncarnationId* who = nullptr;
   if (const auto* enter = std::get_if<barrier::Enter>(&command)) who = &enter->incarnation;
   if (const auto* await = std::get_if<barrier::Await>(&command)) who = &await->incarnation;
-  // Whoever came now stands last.
+  // The newest arrival is last.
   const auto arrival = std::find_if(record_->arrivals.rbegin(), record_->arrivals.rend(),
                                     [&](const barrier::Arrival& a) { return who != nullptr && a.incarnation == *who; });
   if (arrival == record_->arrivals.rend()) {
@@ -100,7 +100,7 @@ void BarrierSlot::answer(WaitId id, Result<BarrierAnswer> with) {
   auto node = waits_.extract(id);
   if (node.empty()) return;
   lane_.wait_over(id);
-  node.mapped().place = Place();  // whoever asks again when he hears this finds it free
+  node.mapped().place = Place();  // free the place first, in case the callback waits again
   node.mapped().done(std::move(with));
 }
 
@@ -108,16 +108,16 @@ void BarrierSlot::expire(WaitId id) {
   const auto wait = waits_.find(id);
   if (wait == waits_.end()) return;
   if (!loaded_) {
-    answer(id, failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-                       "the store could not be reached while you waited at barrier " + printable(name_, 200) +
-                           "; ask again"));
+    answer(id,
+           failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+                   "the store could not be reached while waiting at barrier " + printable(name_, 200) + "; try again"));
     return;
   }
   answer(id, BarrierAnswer{barrier::view(*record_, wait->second.generation, wait->second.incarnation)});
 }
 
 void BarrierSlot::cancel(WaitId id) {
-  answer(id, failure(ErrorCode::kCancelled, "WAIT_CANCELLED", "the caller gave up waiting"));
+  answer(id, failure(ErrorCode::kCancelled, "WAIT_CANCELLED", "the caller cancelled the wait"));
 }
 
 void BarrierSlot::end_waits(const Error& error) {

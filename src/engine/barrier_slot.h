@@ -1,4 +1,4 @@
-// barrier_slot.h - the slot of a plain barrier: who enters with time to wait is answered when the generation is over.
+// barrier_slot.h - the slot of a plain barrier. A caller that enters with a wait is answered when the generation ends.
 #pragma once
 
 #include <unordered_map>
@@ -40,7 +40,8 @@ struct BarrierMachine {
   static std::string encode_command(const Command& command) { return barrier::encode(command); }
   static std::vector<HistoryRow> rows(const Decision&) { return {}; }
   static std::uint64_t floor(const Decision&, const Options&) { return 0; }
-  // By those who wait elsewhere; and by a daemon to which the last party may come next, which then need not look first.
+  // Whether other daemons need a hint: to release their waiters, or to have the record loaded when the last party
+  // arrives.
   static bool is_seen(const Record& before, const Decision& decision) {
     const Record& now = decision.record;
     const bool came = now.generation != before.generation || now.arrivals.size() > before.arrivals.size();

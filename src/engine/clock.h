@@ -1,7 +1,7 @@
-// clock.h - the time that an engine lives by: the machine's, unless whoever makes the engine brings another.
+// clock.h - the engine's local clock: the machine's, unless the engine's creator supplies another.
 //
-// The store's time judges leases (Store::now); this one times waits, polls and retries, and shows by the difference of
-// the two whether one of them stepped. Threads: any.
+// Leases use the store's time (Store::now). This clock times waits, polls and retries; the difference between the two
+// reveals a clock step. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -15,9 +15,9 @@ using Steady = std::chrono::steady_clock::time_point;
 class Clock {
  public:
   virtual ~Clock() = default;
-  // Never runs backwards, and stands still while the machine is suspended.
+  // Monotonic. Stops while the machine is suspended.
   [[nodiscard]] virtual Steady steady() const = 0;
-  // Since the machine started: goes on while it is suspended.
+  // Time since boot, including suspension.
   [[nodiscard]] virtual Duration boot() const = 0;
 };
 

@@ -1,6 +1,5 @@
-// clock_watch.h - notices when leases cannot be judged as usual: the store's clock stepped against this machine's, or
-// this process or its machine stood still, so that renewals that came in time were not read in time. Pure: it is told
-// both times.
+// clock_watch.h - detects when lease expiry is unreliable: the store's clock stepped relative to this machine's, or the
+// process or machine was paused and did not read renewals in time. Pure: the caller supplies both times.
 #pragma once
 
 #include <chrono>
@@ -13,10 +12,10 @@ namespace syzygy::engine {
 
 class ClockWatch {
  public:
-  // More than this is a step, or a standstill: far above what slewing and scheduling do, far below a lease.
+  // A larger difference is a step or a pause. It is far above slewing and scheduling delays, and far below a lease.
   static constexpr Duration kTolerance{1'000};
 
-  // What two clocks said that were read together. True: they stepped apart since the reading before.
+  // Takes simultaneous readings of two clocks. Returns true if their offset jumped since the previous call.
   bool stepped(Duration one, Duration other) {
     const Duration offset = one - other;
     const bool step = offset_ && std::chrono::abs(offset - *offset_) > kTolerance;

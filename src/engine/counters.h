@@ -1,4 +1,4 @@
-// counters.h - what the engine counts, and the places of its waiters. Any thread may write and read.
+// counters.h - the engine's counters and its limit on waiters. Thread-safe.
 #pragma once
 
 #include <array>
@@ -28,12 +28,12 @@ struct Counters {
 
   static void add(Count& count, std::uint64_t n = 1) { count.fetch_add(n, std::memory_order_relaxed); }
   void committed_in(std::uint64_t micros);
-  // So many commands were answered by a commit that succeeded at this attempt.
+  // Records that a commit succeeded after `attempts_made` attempts and answered `commands_answered` commands.
   void answered_after(std::uint64_t attempts_made, std::uint64_t commands_answered);
   [[nodiscard]] Stats read() const;
 };
 
-// One of the places that Options::waiters_max allows; free again when destroyed.
+// Reserves one of the Options::waiters_max places until it is destroyed.
 class Place {
  public:
   // Empty when all are taken.

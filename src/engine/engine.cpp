@@ -21,21 +21,21 @@ Error refusal(ErrorCode code, std::string reason, std::string message) {
 
 Error not_running() {
   return refusal(ErrorCode::kUnavailable, "SHUTTING_DOWN",
-                 "this daemon is starting or shutting down; ask again, or ask another one");
+                 "this daemon is starting or shutting down; try again, or use another daemon");
 }
 
 Error mailbox_full(std::size_t most) {
   return refusal(ErrorCode::kResourceExhausted, "MAILBOX_FULL",
                  "this daemon has " + std::to_string(most) +
-                     " requests waiting to be worked on, which is its limit; "
+                     " queued requests, which is its limit; "
                      "try again in a moment");
 }
 
 Error too_many_waiters(std::size_t most) {
   return refusal(ErrorCode::kResourceExhausted, "WAITERS_LIMIT",
                  "this daemon already serves " + std::to_string(most) +
-                     " waiting calls and watches, which is its limit; try again later, ask without waiting, or raise "
-                     "the limit");
+                     " waiting calls and watches, which is its limit; try again later, poll without waiting, or raise "
+                     "--waiters-max");
 }
 
 class TargetSubscription final : public Subscription {
@@ -73,11 +73,12 @@ class EngineOfLanes final : public SteppedEngine {
   EngineOfLanes(Store& store, Options options, const Clock& time, Turns turns)
       : store_(store), options_(std::move(options)), time_(time), turns_(turns) {
     const std::size_t lanes = std::max<std::size_t>(1, options_.lanes);
-    const auto sight = std::make_shared<Sight>(store_.shared());
+    const auto liveness = std::make_shared<StoreLiveness>(store_.shared());
     for (std::size_t i = 0; i < lanes; ++i) {
       std::function<void(Moved)> route;
       if (i == 0 && store_.shared()) route = [this](Moved moved) { route_moved(std::move(moved)); };
-      lanes_.push_back(std::make_shared<Lane>(store_, options_, time_, counters_, sight, *audience_, std::move(route)));
+      lanes_.push_back(
+          std::make_shared<Lane>(store_, options_, time_, counters_, liveness, *audience_, std::move(route)));
     }
   }
   ~EngineOfLanes() override { stop(); }
@@ -111,7 +112,7 @@ class EngineOfLanes final : public SteppedEngine {
     return std::hash<std::string>{}(std::string(prefix).append(name)) % lanes_.size();
   }
   Lane& lane_of_target(const TargetName& target) { return *lanes_[lane_index(kTargetPrefix, target.value)]; }
-  // Its remainder by the number of lanes names the lane.
+  // The ID modulo the number of lanes is the lane's index.
   WaitId new_wait(std::size_t lane) { return next_wait_.fetch_add(1) * lanes_.size() + lane; }
   void route_moved(Moved moved) {
     const std::size_t lane = lane_index({}, moved.key);
@@ -136,7 +137,8 @@ class EngineOfLanes final : public SteppedEngine {
 Result<void> EngineOfLanes::start() {
   const std::lock_guard lock(life_);
   if (started_ || stopped_) {
-    return failure(ErrorCode::kFailedPrecondition, "ENGINE_STARTED", "an engine starts once; make another one");
+    return failure(ErrorCode::kFailedPrecondition, "ENGINE_STARTED",
+                   "an engine can be started only once; create a new one");
   }
   started_ = true;
   if (turns_ == Turns::kByThreads) {
@@ -303,7 +305,7 @@ Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix,
     if (record) {
       state->record = *std::move(record);
     } else {
-      // It is listed, as what it is: one damaged target must not hide the others.
+      // List it as frozen: one damaged target must not hide the others.
       state->record.target = TargetName{listed.key.substr(kTargetPrefix.size())};
       state->frozen = true;
     }
@@ -377,9 +379,8 @@ Stats EngineOfLanes::stats() const {
 Error target_unknown(const TargetName& target) {
   return Error{ErrorCode::kNotFound,
                "TARGET_UNKNOWN",
-               "no target " + printable(target.value, kNameBytesMax) +
-                   " is known here: nobody ever joined it, and nothing was set for it; syzygy status lists those that "
-                   "are",
+               "target " + printable(target.value, kNameBytesMax) +
+                   " not found: no party has joined it and it has no settings; syzygy status lists the known targets",
                {{"target", target.value}},
                std::nullopt};
 }

@@ -1,16 +1,17 @@
-// engine.h - joins the pure machines (round/, barrier) to a store; owns threads and time.
+// engine.h - connects the pure state machines (round/, barrier) to a store, and owns threads and time.
 //
-// Commands for one record queue in its mailbox. A lane (one thread; keys are hashed to lanes) takes everything that
-// waits, folds it with step(), writes all records it touched in one store commit, and only then releases replies and
-// updates. On conflict it reloads and folds the same commands again; on an unknown commit it reloads and looks.
-// Renewals wait up to Options::renew_window so that those of one record share a commit; renew_after (heartbeat.h) makes
-// them come at the same time. Wake-ups (leases, deadlines, lingering) are Ticks that the engine sends itself.
+// Keys are hashed to lanes, each with one thread and one mailbox. A lane takes all queued commands, folds them into
+// their records with step(), writes the changed records in one store commit, and only then sends replies and updates.
+// After a conflict it reloads and folds the same commands again; after a commit with an unknown outcome it reloads to
+// find out. Renewals wait up to Options::renew_window so that those of one record share a commit; renew_after
+// (heartbeat.h) aligns them. The engine sends itself Ticks when leases, deadlines and linger periods expire.
 //
-// Threads: every public function may be called from any thread and never blocks on the store, except start(), stop(),
-// list(), now() and events(). Callbacks run on an engine thread, or at once where a limit refuses the call: they must
-// not block, and may call the engine (but not stop it). A callback is called exactly once. Failure: kUnavailable (store
-// cannot be reached, engine stopping; retry_after set), kResourceExhausted (a limit, named), kInternal TARGET_FROZEN
-// (an invariant failed: record and command are in a replay file, this target only is frozen).
+// Threads: every public function may be called from any thread. Only start(), stop(), list(), now() and events() block
+// on the store. Each callback is called exactly once, on an engine thread, or immediately if a limit rejects the call.
+// Callbacks must not block; they may call the engine but not stop it.
+// Errors: kUnavailable (store unreachable or engine stopping; retry_after is set), kResourceExhausted (a named limit),
+// kInternal TARGET_FROZEN (an invariant failed; only this target is frozen, and a replay file has the record and
+// commands).
 #pragma once
 
 #include <cstddef>
@@ -31,9 +32,9 @@
 
 namespace syzygy::engine {
 
-// One committed state of a target. Immutable and shared: everybody who looks sees the same object.
+// One committed state of a target. Immutable, and shared by all readers.
 struct TargetState {
-  std::string epoch;  // of the record's life: another after the store went back in time
+  std::string epoch;  // changes when the store is restored or reset
   round::Record record;
   Instant at;  // the store's time at which it was committed
   bool frozen = false;
@@ -43,12 +44,12 @@ using TargetStatePtr = std::shared_ptr<const TargetState>;
 struct TargetAnswer {
   round::Reply reply;
   TargetStatePtr state;
-  Duration lease_left{0};  // of the stored lease of the asking incarnation, where it has one
+  Duration lease_left{0};  // time left on the caller's stored lease, if it has one
   Duration renew_after{0};
 };
 
-// What a watcher is told: the state, and the events since the update before (`gap`: some are missing, the state is
-// whole).
+// An update for a watcher: the state, and the events since the previous update. With `gap`, some events are missing;
+// the state is always complete.
 struct Update {
   TargetStatePtr state;
   std::shared_ptr<const std::vector<round::Event>> events;
@@ -59,12 +60,12 @@ struct BarrierAnswer {
   barrier::Reply reply;
 };
 
-// Names a pending wait for cancel(). A wait whose caller is gone should be cancelled, so that it does not count against
-// the limit until its time is over.
+// Identifies a pending wait for cancel(). Cancel a wait whose caller has gone, or it counts against the limit until it
+// expires.
 using WaitId = std::uint64_t;
 
-// Ends the subscription when destroyed; after its destructor returned the sink is not called any more. So whoever
-// destroys it must not hold a lock that the sink takes; the sink itself may destroy it.
+// Ends the subscription when destroyed; the sink is never called after the destructor returns. Do not destroy it while
+// holding a lock that the sink takes. The sink itself may destroy it.
 class Subscription {
  public:
   virtual ~Subscription() = default;
@@ -74,38 +75,38 @@ using SubscriptionPtr = std::unique_ptr<Subscription>;
 struct Options {
   round::Settings rounds;
   barrier::Settings barriers;
-  std::string boot;                        // random id of this start of the daemon: what Grace names
+  std::string boot;                        // random ID of this daemon start, used in Grace
   std::size_t lanes = 1;                   // 1 for the embedded store: one writer, one group commit
   Duration renew_window{250};              // at most; never more than a tenth of Settings::lease
-  Duration poll{2'000};                    // backs up every hint, and retries a store that was unreachable
+  Duration poll{2'000};                    // interval for finding lost hints and retrying the store
   std::size_t mailbox_max = 20'000;        // commands waiting for one lane; beyond: kResourceExhausted MAILBOX_FULL
   std::size_t waiters_max = 20'000;        // subscriptions and pending waits; beyond: kResourceExhausted WAITERS_LIMIT
   std::uint64_t history_max = 50'000;      // newest events that each target keeps; 0: all of them
-  std::size_t cache_bytes_max = 16 << 20;  // of records that nobody waits for, as encoded; per lane
-  std::string replay_directory;            // where a broken invariant leaves what replays it; empty: nowhere
+  std::size_t cache_bytes_max = 16 << 20;  // per lane: encoded size of idle cached records
+  std::string replay_directory;            // where to write replay files; empty: write none
 };
 
 struct Health {
-  bool ready = false;  // the store answers and takes writes, and the engine runs
-  std::string why;     // for people, when it is not ready
+  bool ready = false;  // the engine is running and the store accepts writes
+  std::string why;     // human-readable reason, if not ready
   std::string store;   // describe()
   std::string epoch;
   std::size_t frozen_targets = 0;
-  std::size_t resynchronising_targets = 0;  // of those in memory: every one that somebody waits for
+  std::size_t resynchronising_targets = 0;  // among those in memory, which includes all with waiters
 };
 
 // Counters and timings, for /metrics: read at any time from any thread.
 struct Stats {
   std::uint64_t commands = 0, commits = 0, committed_records = 0, conflicts = 0, unknown_commits = 0, store_errors = 0;
   std::uint64_t events = 0, updates_sent = 0, renewals = 0;
-  std::uint64_t turns = 0;  // of the lanes: how often one woke to look at something
+  std::uint64_t turns = 0;  // number of times a lane woke up
   std::uint64_t rounds_opened = 0, rounds_succeeded = 0, rounds_failed = 0, rounds_indeterminate = 0,
                 tokens_granted = 0, appliers_lost = 0;
   std::size_t targets_cached = 0, waiters = 0, queued = 0;
   std::uint64_t commit_micros_sum = 0;
   std::vector<std::uint64_t>
       commit_micros_histogram;  // counts per bucket of kCommitMicrosBuckets, the last one is +Inf
-  // How often commands had to be folded and committed until they were, per bucket of kAttemptsBuckets.
+  // Number of commit attempts that commands needed, per bucket of kAttemptsBuckets.
   std::uint64_t attempts_sum = 0;
   std::vector<std::uint64_t> attempts_histogram;
 };
@@ -122,52 +123,50 @@ class Engine {
   using OnUpdate = std::function<void(const Update&)>;
   using OnState = std::function<void(Result<TargetStatePtr>)>;
 
-  // Reads every live record once, gives grace, wakes what is due. Error: the store's.
+  // Reads every live record once, extends leases by a grace period and handles due timers. Returns store errors.
   virtual Result<void> start() = 0;
 
-  // In this order: refuses new commands, answers every waiter "retry elsewhere" (kUnavailable SHUTTING_DOWN), drains
-  // the lanes, joins them.
+  // In order: rejects new commands, fails every waiter with kUnavailable SHUTTING_DOWN, drains the lanes and joins
+  // them.
   virtual void stop() = 0;
 
   virtual void submit(const TargetName& target, round::Command command, OnTarget done) = 0;
 
-  // The barrier's answer as it stands at once. A caller that wants to wait passes a limit: the answer then comes when
-  // the generation is over, or with the state as it is when `wait` is. That is never later than two thirds of the
-  // caller's lease, so that whoever asks again at once is counted all the time.
+  // Answers immediately if `wait` is 0. Otherwise answers when the generation ends, or with the current state when
+  // `wait` expires. The wait is capped at two thirds of the caller's lease, so a caller that asks again stays counted.
   virtual WaitId submit(const std::string& barrier, barrier::Command command, Duration wait, OnBarrier done) = 0;
 
-  // The present state (a target that nobody ever named: kNotFound TARGET_UNKNOWN).
+  // Returns the current state, or kNotFound TARGET_UNKNOWN.
   virtual void get(const TargetName& target, OnState done) = 0;
 
-  // Like get(), but answers once the target has moved beyond `after` (or is of another epoch), or with the state as it
-  // is after `wait`.
+  // Like get(), but waits until the target's revision exceeds `after` or its epoch differs, for at most `wait`.
   virtual WaitId get_after(const TargetName& target, const std::string& epoch, Revision after, Duration wait,
                            OnState done) = 0;
 
-  // Ends a wait before its time: its callback gets kCancelled. Nothing happens if it was answered already.
+  // Ends a wait early; its callback gets kCancelled. Has no effect if the wait has been answered.
   virtual void cancel(WaitId wait) = 0;
 
-  // First one update with the present state (with the events since (epoch, after) where history has them all, else with
-  // `gap`; an empty epoch asks for none), then one for each commit that has events, in order: a renewed lease alone
-  // tells nobody anything. A target that nobody named yet: the first update comes with its first commit.
+  // The first update has the current state and the events since (epoch, after), or `gap` if the history lacks some. An
+  // empty epoch requests no events. Then there is one update per commit that has events, in order; a renewal alone
+  // causes none. For a target that does not exist yet, the first update follows its first commit.
   virtual Result<SubscriptionPtr> watch(const TargetName& target, const std::string& epoch, Revision after,
                                         OnUpdate sink) = 0;
 
-  // One update (without events) for each target under `prefix` that moves, from now on.
+  // Sends an update, without events, whenever a target under `prefix` changes.
   virtual Result<SubscriptionPtr> watch_all(const std::string& prefix, OnUpdate sink) = 0;
 
   virtual Result<std::vector<TargetStatePtr>> list(std::string_view prefix, std::string_view after,
                                                    std::size_t limit) = 0;
   virtual Result<std::vector<round::Event>> events(const TargetName& target, Revision after, std::size_t limit) = 0;
 
-  // Looks at `limit` barriers under `prefix` that come after `after`, and gives those that are live (barrier.h).
+  // Scans `limit` barriers under `prefix` after `after`, and returns the live ones (barrier.h).
   struct Barriers {
     std::vector<barrier::Record> live;
-    std::string last;  // that was looked at; empty: there are no more
+    std::string last;  // the last name scanned; empty: there are no more
   };
   virtual Result<Barriers> barriers(std::string_view prefix, std::string_view after, std::size_t limit) = 0;
 
-  // The store's own time, by which leases are judged. Reads the store, as list() does.
+  // The store's time, which determines lease expiry. Blocks on the store, like list().
   virtual Result<Instant> now() = 0;
 
   [[nodiscard]] virtual const Options& options() const = 0;
@@ -175,7 +174,7 @@ class Engine {
   [[nodiscard]] virtual Stats stats() const = 0;
 };
 
-// What a caller is told of a target that nobody ever named.
+// The error for a target that does not exist.
 Error target_unknown(const TargetName& target);
 
 // The store must outlive the engine.

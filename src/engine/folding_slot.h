@@ -1,7 +1,7 @@
-// folding_slot.h - what a target's slot and a barrier's slot have in common: commands are queued, folded with the pure
-// step(), and stay queued until the fold they are in is committed, so that it can be done again on another record.
+// folding_slot.h - the common base of target and barrier slots. Commands are folded into the record with the pure
+// step(), and stay queued until the result is committed, so that the fold can be repeated on a newer record.
 //
-// A Machine names the pure machine: Record, Command, Decision, Asker (who is to be answered), and the few functions
+// Machine describes the state machine: Record, Command, Decision, Asker (the caller to answer) and the functions used
 // below.
 #pragma once
 
@@ -47,8 +47,8 @@ class FoldingSlot : public Slot {
       return {};
     }
     if (!has_commands()) return {};
-    // The engine's own stand first: a reminder, since it may show that the record is an old one, and grace, since
-    // leases are judged after it.
+    // The engine's own commands go first: a reminder may show that the record is stale, and grace must precede lease
+    // expiry.
     std::vector<Command> own;
     if (reminder_) own.push_back(*reminder_);
     if (!grace_.empty() && Machine::has_leases(record())) {
@@ -99,13 +99,13 @@ class FoldingSlot : public Slot {
   void refuse(const Error& error) final {
     decision_ = {};
     attempts = 0;
-    // The callbacks may call the engine, but what they ask comes by the mailbox: the queue does not move under us.
+    // Callbacks may call the engine, but their commands go through the mailbox, so the queue cannot change here.
     for (Asker& asker : std::exchange(askers_, {})) {
       if (asker.done) asker.done(std::unexpected(error));
     }
     commands_.clear();
     renewals_ = 0;
-    // A tick, a grace and a reminder are the engine's own affair: they stay due.
+    // Ticks, grace and reminders are the engine's own commands and remain pending.
   }
 
   [[nodiscard]] bool idle() const override { return !frozen_ && !has_commands(); }
@@ -120,26 +120,27 @@ class FoldingSlot : public Slot {
   }
 
  protected:
-  // What the store has is older than what was seen here: this comes first in the next fold, until one is committed.
+  // Call when the stored record is older than one seen here. `reminder` goes first in every fold until one is
+  // committed.
   void remind(Command reminder) {
     if (!reminder_) reminder_ = std::move(reminder);
   }
 
   // REQUIRES: loaded().
   [[nodiscard]] virtual const Record& record() const = 0;
-  // `record` is what the store holds from now on.
+  // Takes `record` as the current stored state.
   virtual void adopt(Record record) = 0;
-  // The decision is durable (or changed nothing): its updates and replies go out. `askers` are those of its replies.
+  // Sends the updates and replies of a decision that is durable or changed nothing. `askers` has one entry per reply.
   virtual void release(Decision decision, std::vector<Asker> askers, const std::vector<Command>& commands) = 0;
   virtual void frozen_now() {}
 
-  // Of a record just loaded: when it must be looked at next, without changing it.
+  // Computes the next wake-up time of a freshly loaded record, without changing it.
   void learn_wake(const Record& loaded) {
     learn_look();
     try {
       wake_at_ = Machine::step(loaded, {}, loaded.now, lane_).wake_at;
     } catch (const std::exception& e) {
-      freeze(std::string("its record cannot be judged (") + e.what() + ")");
+      freeze(std::string("its record cannot be evaluated (") + e.what() + ")");
     }
   }
 
@@ -147,7 +148,7 @@ class FoldingSlot : public Slot {
   std::string why_frozen_;
 
  private:
-  // Every fold ends the leases that are over, whatever it is for.
+  // Whether a lease has expired during a possible store outage. Any fold would end it, whatever its commands.
   [[nodiscard]] bool judges_unseen() const {
     bool unseen = false;
     Machine::for_each_lease(record(), [&](const Lease& lease) {
@@ -178,7 +179,7 @@ class FoldingSlot : public Slot {
     }
   }
 
-  // Nothing is committed, the file replays it, and this record alone stands still.
+  // Commits nothing, writes a replay file and freezes only this record.
   void freeze_broken() {
     std::string why = "an invariant failed (" + decision_.broken + ")";
     const Options& options = lane_.options();
@@ -202,11 +203,11 @@ class FoldingSlot : public Slot {
 
   std::vector<Command> commands_;
   std::vector<Asker> askers_;  // one for each command
-  std::size_t renewals_ = 0;   // of the commands
+  std::size_t renewals_ = 0;   // how many of the commands are renewals
   bool tick_ = false;
   std::string grace_;
   std::optional<Command> reminder_;
-  std::ptrdiff_t own_ = 0;  // of the engine, at the head of the fold
+  std::ptrdiff_t own_ = 0;  // number of the engine's own commands at the front
   Decision decision_;       // folded, not committed yet
   std::size_t encoded_bytes_ = 0;
 

@@ -15,7 +15,7 @@ Duration renew_after(std::uint64_t tick, Instant arrived, Duration lease_left) {
   const auto apart =
       static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(std::max<std::int64_t>(third, 0)) / 8));
   if (apart < 2) return Duration{third};
-  // Whoever comes a little early, by a faster line than before, is not sent to the very moment that he came for.
+  // A renewal that arrives slightly early must not be scheduled for the tick that it was aiming at.
   const std::int64_t least = apart / 2;
   const std::int64_t ticks = (third - least) / apart;
   const std::int64_t period = ticks * apart;

@@ -1,10 +1,10 @@
-// heartbeat.h - when whoever holds a lease shall renew it, so that the renewals of one record come together.
+// heartbeat.h - schedules lease renewals so that those of one record arrive together.
 //
-// Each party counts from when it sent its last renewal, so by themselves a thousand of them come at a thousand moments,
-// and each costs a turn and a commit. Here they are pointed at a grid of the store's time instead: every record has
-// one moment in each period, the same through every daemon, and the moments of all records lie on few ticks (of 512 ms
-// for a lease of 15 s). The instances of an application, which cost no commit, are many for one record: each has a tick
-// of its own, so that they come in some bunches, and not one by one, which costs the daemon three times as much. Pure.
+// Unaligned, a thousand parties renew at a thousand moments, each costing a turn and a commit. Renewals are therefore
+// aligned to a grid in the store's time. Each record has one tick per period, the same on every daemon, and all records
+// share a few ticks (512 ms apart for a 15 s lease). Application instances are numerous and their reports need no
+// commit, so each instance gets its own tick. They then arrive in a few batches, which costs the daemon a third as much
+// as handling them one by one. Pure.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +14,12 @@
 
 namespace syzygy::engine {
 
-// Which of the ticks of a period belongs to this record, or instance. The same in every daemon, whatever it was built
-// with.
+// Selects the tick for a record or instance. The result is the same on every daemon and in every build.
 std::uint64_t tick_of(std::string_view record);
 
-// From `arrived`, when the request came, to the record's next moment: at most a third of what is left of the lease, so
-// that two renewals may be lost, and not before there is something to renew. Of a lease too short for a grid: a third.
+// Returns the time from `arrived` (the request's arrival) to the record's next tick. It is at most a third of the
+// remaining lease, so that two renewals may be lost, and never so short that there is nothing to renew. For a lease too
+// short for a grid, returns a third.
 Duration renew_after(std::uint64_t tick, Instant arrived, Duration lease_left);
 
 }  // namespace syzygy::engine

@@ -10,14 +10,12 @@
 namespace syzygy::engine {
 namespace {
 
-// While something could not be done: how soon to look again. Shorter than the poll, so that nobody waits for that too.
+// The retry interval after a failure. Shorter than the poll interval, so that recovery does not wait for a poll.
 constexpr Duration kProbe{500};
-// A conflict needs another user of the store to have won; this many in a row are a storm.
+// Each conflict means that another daemon committed. After this many in a row, the commands fail with STORE_CONTENDED.
 constexpr int kAttemptsMax = 50;
 constexpr int kEvictionsPerTurn = 64;
-// How long a refused write speaks against this daemon, unless one succeeds before or the store itself tells: those who
-// are sent elsewhere try nothing here, so that it cannot hold for ever.
-// A wake-up that changed nothing is not asked for again at once.
+// The minimum delay before repeating a wake-up that changed nothing.
 constexpr Duration kIdleWake{100};
 
 std::string commit_of(const Listed& listed) { return listed.version.epoch + listed.version.commit; }
@@ -71,12 +69,12 @@ std::size_t Audience::announce(const Update& update) const {
 // ---- Lane: from outside ----
 
 Lane::Lane(Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
-           std::shared_ptr<Sight> sight, Audience& audience, std::function<void(Moved)> route)
+           std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route)
     : store_(store),
       options_(options),
       time_(time),
       counters_(std::move(counters)),
-      sight_(std::move(sight)),
+      liveness_(std::move(liveness)),
       audience_(audience),
       route_(std::move(route)),
       mailbox_(options.mailbox_max) {}
@@ -153,11 +151,11 @@ void Lane::turn_now() {
   turn_at(until);
 }
 
-// `expected`: when this turn was to come at the latest.
+// `expected` is the latest time at which this turn should have started.
 void Lane::turn_at(std::optional<Steady> expected) {
   steady_now_ = time_.steady();
   boot_now_ = time_.boot();
-  // This thread stood still: renewals that came in time could not be read in time.
+  // This thread was paused, so it may have missed renewals that arrived in time.
   if (expected && steady_now_ > *expected + ClockWatch::kTolerance) grace_due_ = true;
   turn();
   items_.clear();
@@ -168,7 +166,7 @@ void Lane::turn_at(std::optional<Steady> expected) {
 std::optional<Steady> Lane::next_turn() const {
   std::optional<Steady> next;
   const auto at = [&](Steady when) { next = std::min(next.value_or(when), when); };
-  // What needs the store waits for the probe while that does not answer.
+  // While the store is unreachable, work that needs it waits for the probe.
   if (!down_since_) {
     if (!wakes_.empty()) at(wake_time());
     if (poll_at_) at(*poll_at_);
@@ -181,11 +179,10 @@ std::optional<Steady> Lane::next_turn() const {
   return next;
 }
 
-// An instant of the store, as far as this lane knows its time; what is over is now_at_.
+// Converts a store time to local time. A time in the past becomes now_at_.
 Steady Lane::when(Instant at) const { return now_at_ + std::max(Duration{0}, at - now_); }
 
-// When somebody here must have seen the store again, so that leases which come near their end can be judged. Mostly the
-// poll will have done it.
+// When the store must next be probed, so that leases near expiry can be expired. Usually the poll comes first.
 std::optional<Steady> Lane::look_time() const {
   if (looks_.empty() || !store_.shared()) return std::nullopt;
   const Instant now = now_ + std::chrono::duration_cast<Duration>(steady_now_ - now_at_);
@@ -195,16 +192,16 @@ std::optional<Steady> Lane::look_time() const {
     if (const auto look = slot->look()) every = std::min(every.value_or(look->every), look->every);
   }
   if (!every) return std::nullopt;
-  const Duration since = boot_now_ - sight_->last();
+  const Duration since = boot_now_ - liveness_->last();
   return std::max(when(looks_.begin()->at), steady_now_ + (*every - std::min(since, *every)));
 }
 
 bool Lane::saw_the_end_of(const Lease& lease) const {
-  const Duration since = sight_->seen_since(outage_survived(lease.ttl), now_at_boot_);
+  const Duration since = liveness_->seen_since(outage_survived(lease.ttl), now_at_boot_);
   return now_ - (now_at_boot_ - since) <= watched_from(lease);
 }
 
-// Where the store is a server every look at its clock is a command: a turn that has nothing for it asks it nothing.
+// Reading a remote store's clock costs a command, so a turn without work for the store skips it.
 bool Lane::needs_store() const {
   if (!store_.shared() || down_since_ || probe_at_ || grace_due_) return true;
   if (route_ && (!poll_at_ || *poll_at_ <= steady_now_)) return true;
@@ -225,7 +222,7 @@ void Lane::turn() {
     renewals_at_ = std::nullopt;
   }
   if (!needs_store()) {
-    // Nothing was asked that the store must answer.
+    // Nothing in this turn needs the store.
   } else if (store_is_up()) {
     look_at_moved();
     give_grace();
@@ -245,7 +242,7 @@ void Lane::turn() {
   }
 }
 
-// ---- what came ----
+// ---- mailbox items ----
 
 TargetSlot& Lane::target(const std::string& name) {
   return static_cast<TargetSlot&>(*slot_of(std::string(kTargetPrefix) + name));
@@ -255,7 +252,7 @@ BarrierSlot& Lane::barrier(const std::string& name) {
   return static_cast<BarrierSlot&>(*slot_of(std::string(kBarrierPrefix) + name));
 }
 
-// Null: the key is nothing of ours.
+// Returns null for a key that is neither a target nor a barrier.
 Slot* Lane::slot_of(const std::string& key) {
   const auto found = slots_.find(key);
   if (found != slots_.end()) return found->second.get();
@@ -291,7 +288,7 @@ void Lane::put_off(Slot& slot) {
 void Lane::take(ToTarget& item) {
   TargetSlot& slot = target(item.name);
   if (auto* attend = std::get_if<round::Attend>(&item.command)) {
-    // The store's time, as far as it is known: what is heard is written down with it, and a lease is long.
+    // An estimate of the store's time is enough here, because presence leases are long.
     const Instant now = now_ + std::chrono::duration_cast<Duration>(steady_now_ - now_at_);
     if (slot.hears(*attend, item.done, now)) return;
   }
@@ -340,24 +337,24 @@ void Lane::take(CancelWait& item) {
   if (waiting != waits_.end()) {
     waiting->second.slot->cancel(item.id);
   } else {
-    cancelled_.insert(item.id);  // of a command in this very batch, or of one that is over
+    cancelled_.insert(item.id);  // the wait is in this batch, or has already ended
   }
 }
 
 void Lane::take(Moved& item) {
-  const auto found = slots_.find(item.key);  // of a commit of our own, mostly
+  const auto found = slots_.find(item.key);  // usually a hint about our own commit
   const bool known =
       found != slots_.end() && found->second->loaded() && item.version && found->second->version() == item.version;
   if (!known) moved_.push_back(std::move(item));
 }
 void Lane::take(Listing& item) {
-  // A poll that came first has seen what is newer.
+  // Keep newer versions from a poll that ran first.
   for (const Listed& listed : item.page) polled_.try_emplace(listed.key, commit_of(listed));
 }
 void Lane::take(Recovered& item) { recovered_.push_back(std::move(item.done)); }
 void Lane::take(Stop&) { stopping_ = true; }
 
-// ---- the store: is it there, what time is it ----
+// ---- store availability and time ----
 
 void Lane::store_failed(const Error& error) {
   Counters::add(counters_->store_errors);
@@ -371,7 +368,7 @@ void Lane::store_failed(const Error& error) {
 
 Error Lane::unavailable(bool reached) const {
   const std::string summary =
-      (reached ? "the store takes no writes now (" : "the store cannot be reached now (") + trouble() + ")";
+      (reached ? "the store does not accept writes (" : "the store cannot be reached (") + trouble() + ")";
   Error error{
       ErrorCode::kUnavailable,
       "STORE_UNAVAILABLE",
@@ -393,13 +390,13 @@ bool Lane::store_is_up() {
   now_at_boot_ = time_.boot();
   suspect();
   if (clock_.stepped(Duration{now_.ms}, time_.boot())) grace_due_ = true;
-  // Of a suspend the clock of the store and that of boot show nothing: both went on while nobody could be heard. Looked
-  // at after now_ was read, so that no suspend lies between: what comes later is not in now_.
+  // The store's clock and the boot clock both run during a suspend, so neither reveals one. Check after reading now_,
+  // so that now_ cannot include an undetected suspend.
   const Duration awake = std::chrono::duration_cast<Duration>(time_.steady().time_since_epoch());
   if (sleep_.stepped(time_.boot(), awake)) grace_due_ = true;
   const auto look = look_time();
   if (down_since_ || (look && *look <= steady_now_)) {
-    // The clock alone is no proof: only a read is.
+    // Only a read proves that the store is available; its clock does not.
     if (const auto probe = read(std::string(kTargetPrefix)); !probe) {
       store_failed(probe.error());
       return false;
@@ -421,8 +418,8 @@ bool Lane::store_is_up() {
   return true;
 }
 
-// Another server answers, or the store began anew: what was acknowledged may be missing. Everything that is known here
-// is compared, those who wait may show more than this daemon saw, and until then nothing is granted.
+// If the store failed over or was reset, acknowledged writes may be missing. Compare every cached record, and pause
+// elections so that clients can report newer state than this daemon saw.
 void Lane::suspect() {
   const std::string life = store_.epoch() + " " + store_.lineage();
   const std::string before = std::exchange(life_, life);
@@ -437,7 +434,7 @@ void Lane::suspect() {
 Result<std::optional<Loaded>> Lane::read(const std::string& key) {
   const Duration sent = time_.boot();
   auto loaded = store_.load(key);
-  if (loaded) sight_->answered(sent, time_.boot());
+  if (loaded) liveness_->answered(sent, time_.boot());
   return loaded;
 }
 
@@ -451,7 +448,7 @@ Result<void> Lane::load(Slot& slot, bool hinted) {
   return slot.take(*std::move(loaded), hinted);
 }
 
-// The poll has noted that version already: nobody else will say so again.
+// Retries later. The poll has already recorded this version and will not report it again.
 void Lane::look_again(Moved moved) {
   if (!probe_at_) probe_at_ = steady_now_ + std::min(kProbe, options_.poll);
   const auto waits = std::ranges::find(moved_, moved.key, &Moved::key);
@@ -462,11 +459,11 @@ void Lane::look_again(Moved moved) {
   }
 }
 
-// Records that another user of the store moved, or, at the start, all there are.
+// Loads the records that another user of the store changed or, at startup, all records.
 void Lane::look_at_moved() {
   std::vector<Moved> moved = std::exchange(moved_, {});
   for (std::size_t i = 0; i < moved.size(); ++i) {
-    if (down_since_) {  // since the one before, which stands in moved_ again
+    if (down_since_) {  // the previous item failed and is back in moved_
       moved_.insert(moved_.end(), std::make_move_iterator(moved.begin() + static_cast<std::ptrdiff_t>(i)),
                     std::make_move_iterator(moved.end()));
       return;
@@ -481,12 +478,12 @@ void Lane::look_at_moved() {
     }
 #endif
     const auto taken = load(*slot, !recovering_);
-    if (slot->has_commands()) put_to_work(*slot);  // it went back in time
-    if (!taken && !slot->frozen()) {  // it could not be read: whoever watches it here still has to hear of it
+    if (slot->has_commands()) put_to_work(*slot);  // the record regressed
+    if (!taken && !slot->frozen()) {               // the read failed, but local watchers still need the change
       look_again(std::move(moved[i]));
       continue;
     }
-    // A record of a newer program must not be worked around; a damaged one freezes its own target only.
+    // A record from a newer version stops the startup. A damaged record freezes only its own target.
     if (!taken && recovering_ && taken.error().reason == "RECORD_NEWER" && !recovery_error_) {
       recovery_error_ = taken.error();
     }
@@ -497,7 +494,7 @@ void Lane::look_at_moved() {
   }
 }
 
-// Each lease gets one full term before it is judged: those who hold them may not have been heard.
+// Extends each lease by one full term, because renewals may have been missed.
 void Lane::give_grace() {
   if (!std::exchange(grace_due_, false) || recovering_) return;
   grace_ = new_grace();
@@ -505,8 +502,8 @@ void Lane::give_grace() {
   for (const auto& [at, slot] : wakes_) put_to_work(*slot);
 }
 
-// A record that had no lease, or was not known here, when grace was given, has it before anything in it is judged:
-// what another daemon made of it meanwhile is as old.
+// A record that was unknown or had no lease when grace was given gets it before any lease expires: leases that another
+// daemon granted meanwhile are affected too.
 void Lane::pass_grace_on(Slot& slot) {
   if (steady_now_ >= grace_until_ || slot.grace_given == grace_) return;
   slot.grace_given = grace_;
@@ -555,7 +552,7 @@ void Lane::work_through() {
       if (attempt == kAttemptsMax) {
         Error error{ErrorCode::kUnavailable,
                     "STORE_CONTENDED",
-                    "another daemon kept changing the same record; repeat the same request",
+                    "another daemon kept changing the same record; retry the same request",
                     {},
                     kProbe};
         refuse(*slot, error);
@@ -578,9 +575,9 @@ void Lane::work_through() {
   }
 }
 
-// An answer that changes nothing is not held against the store by a commit: where others write too, a look at the
-// record must do it, or somebody who joined by way of another daemon would be told that nobody knows him. False: the
-// slot is to be folded again, on a newer record.
+// A reply that changes nothing is not validated by a commit. On a shared store, reread the record instead; otherwise a
+// party that joined through another daemon would be reported as unknown. Returns false if the slot must be folded again
+// on a newer record.
 bool Lane::settle_unchanged(Slot& slot) {
   if (store_.shared() && !PLANTED_IN_ENGINE(stale_cache_served)) {
     auto loaded = read(slot.key());
@@ -601,7 +598,7 @@ bool Lane::settle_unchanged(Slot& slot) {
   return true;
 }
 
-// Returns those that must be folded again, on what the store now has.
+// Returns the slots that must be folded again on the current stored record.
 std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vector<Change>& changes) {
   pass_kill_points("engine.before_commit", folded);
   for (Slot* slot : folded) ++slot->attempts;
@@ -619,7 +616,7 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
   const auto results = store_.commit(changes);
   if (results &&
       std::ranges::any_of(*results, [](const CommitResult& r) { return r.outcome != CommitOutcome::kUnknown; }))
-    sight_->answered(sent, time_.boot());
+    liveness_->answered(sent, time_.boot());
   counters_->committed_in(static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::microseconds>(time_.steady() - began).count()));
 
@@ -627,7 +624,7 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
     const Error& error = results.error();
     const bool all_alike = error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kResourceExhausted;
     if (!all_alike && changes.size() > 1) {
-      // One of them is not to the store's liking: it must not take the others down with it.
+      // The store rejected one of the changes. Commit them separately so that the others succeed.
       std::vector<Slot*> again;
       for (std::size_t i = 0; i < changes.size(); ++i) {
         const auto more = commit({folded[i]}, {changes[i]});
@@ -637,7 +634,7 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
     }
     store_failed(error);
     const bool reached = takes_no_writes(error);
-    if (reached) sight_->refused(time_.boot());
+    if (reached) liveness_->refused(time_.boot());
     for (Slot* slot : folded) {
       refuse(*slot, error.code == ErrorCode::kUnavailable ? unavailable(reached) : error);
       put_off(*slot);
@@ -695,7 +692,7 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
   return again;
 }
 
-// Nobody is kept waiting for an answer that cannot be given now; who only waits to see something goes on waiting.
+// Fails commands and reads immediately. Waits and watches stay open.
 void Lane::work_through_without_store() {
   const Error error = unavailable();
   for (Slot* slot : std::exchange(work_, {})) {
@@ -721,13 +718,13 @@ void Lane::expire_waits() {
 void Lane::end_all_waits() {
   const Error error{ErrorCode::kUnavailable,
                     "SHUTTING_DOWN",
-                    "this daemon is shutting down; ask again, or ask another one",
+                    "this daemon is shutting down; try again, or use another daemon",
                     {},
                     kProbe};
   for (const auto& [key, slot] : slots_) slot->end_waits(error);
 }
 
-// ---- what another daemon may have done ----
+// ---- changes by other daemons ----
 
 void Lane::poll() {
   if (!route_ || PLANTED_IN_ENGINE(poll_forgotten)) return;
@@ -741,7 +738,7 @@ void Lane::poll() {
       store_failed(page.error());
       return;
     }
-    sight_->answered(sent, time_.boot());
+    liveness_->answered(sent, time_.boot());
     for (const Listed& listed : *page) {
       std::string& known = polled_[listed.key];
       std::string at = commit_of(listed);
@@ -789,7 +786,7 @@ void Lane::finish_touched() {
   }
 }
 
-// Drops a slot that holds nothing worth its memory. One that must wake later stays, without its record.
+// Drops an idle slot. A slot with a pending wake-up stays, without its record.
 void Lane::forget(Slot& slot) {
   if (!slot.idle() || slot.armed || slot.looked_from || slot.in_work || slot.in_renewing || slot.in_later) return;
   slots_.erase(std::string(slot.key()));

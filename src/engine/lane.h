@@ -1,8 +1,8 @@
-// lane.h - one thread that owns the records whose keys are hashed to it, and the only one that touches their slots.
+// lane.h - a thread that owns the records whose keys hash to it. No other thread touches their slots.
 //
-// Its life is one loop: take everything that waits, read the store's clock once, load what is missing, fold, commit all
-// of it in one call, release. A conflict or an unknown commit goes around again with the same commands. While the store
-// cannot be reached, commands are refused at once and waits stay open; every probe looks whether it is back.
+// Each turn takes all queued items, reads the store's clock once, loads missing records, folds, commits everything in
+// one call and sends the replies. After a conflict or an unknown commit it repeats with the same commands. While the
+// store is unreachable, commands are rejected immediately, waits stay open, and a probe checks for recovery.
 #pragma once
 
 #include <atomic>
@@ -28,9 +28,9 @@ namespace syzygy::engine {
 
 inline constexpr std::string_view kTargetPrefix = "t/";
 inline constexpr std::string_view kBarrierPrefix = "b/";
-inline constexpr std::size_t kScanPage = 1'000;  // records that one scan of the store brings
+inline constexpr std::size_t kScanPage = 1'000;  // records per page of a store scan
 
-// What comes to a lane.
+// Mailbox items.
 struct ToTarget {
   std::string name;
   round::Command command;
@@ -67,16 +67,16 @@ struct Unwatch {
 struct CancelWait {
   WaitId id = 0;
 };
-// Another user of the store moved `key`; or, at the start, it is there.
+// Another user of the store changed `key`, or it was found at startup.
 struct Moved {
   std::string key;
   std::optional<Version> version;
 };
-// What the store held before anything of it was loaded: where it moves after that, the poll sees it.
+// The store's versions before any record was loaded. The poll detects changes relative to them.
 struct Listing {
   std::vector<Listed> page;
 };
-// Everything that was put before has been looked at. The answer is the store's error if something could not be.
+// Completes when all earlier items have been processed, with the store's error if one failed.
 struct Recovered {
   std::shared_ptr<std::promise<Result<void>>> done;
 };
@@ -85,12 +85,12 @@ struct Stop {};
 using Item = std::variant<ToTarget, ToBarrier, ReadTarget, WaitForTarget, WatchTarget, Unwatch, CancelWait, Moved,
                           Listing, Recovered, Stop>;
 
-// Those who watch all targets; shared by the lanes.
+// The watchers of all targets. Shared by the lanes.
 class Audience {
  public:
   void add(std::string prefix, SinkPtr sink);
   void sweep_closed();
-  // Returns how many heard it.
+  // Returns the number of recipients.
   std::size_t announce(const Update& update) const;
 
  private:
@@ -104,32 +104,32 @@ class Audience {
 
 class Lane final : public LaneSide {
  public:
-  // `route` takes what this lane's poll found to the lane that owns it; empty: it does not poll. `sight` is that of all
-  // lanes of the engine.
+  // `route` forwards changes found by this lane's poll to the lane that owns them; if it is empty, this lane does not
+  // poll. All lanes of an engine share `liveness`.
   Lane(Store& store, const Options& options, const Clock& time, std::shared_ptr<Counters> counters,
-       std::shared_ptr<Sight> sight, Audience& audience, std::function<void(Moved)> route);
+       std::shared_ptr<StoreLiveness> liveness, Audience& audience, std::function<void(Moved)> route);
   ~Lane() override;
 
   void start();
-  // Waits for the thread, which ends once everything that was put before Stop is done.
+  // Waits for the thread, which exits once all items queued before Stop are done.
   void join();
 
-  // Instead of a thread (stepped.h): when there is something to do, and what the thread would then do.
+  // For use without a thread (stepped.h): the time of the next turn, and running it.
   std::optional<Steady> due();
   void turn_now();
-  // Everything that was put before Stop is done.
+  // Whether all items queued before Stop are done.
   [[nodiscard]] bool over() const { return stopping_ && mailbox_.size() == 0; }
 
-  // False, and `item` is untouched: the mailbox is full.
+  // Returns false, leaving `item` unchanged, if the mailbox is full.
   bool offer(Item& item);
   void put(Item item);
 
   [[nodiscard]] std::size_t queued() const;
-  // Why the store does not answer; empty: it does.
+  // Why the store is unavailable; empty if it is available.
   [[nodiscard]] std::string trouble() const;
 
  private:
-  // Of slots that wake at the same instant the older comes first: what a turn does hangs on no address.
+  // Ties go to the older slot, so that the order never depends on addresses.
   struct Wake {
     Instant at;
     Slot* slot;
@@ -204,30 +204,30 @@ class Lane final : public LaneSide {
 
   Store& store_;
   const Options options_;
-  std::string life_;     // of the store, and who serves it, as it was last seen
-  Instant quiet_until_;  // nothing is granted before: another life was seen
+  std::string life_;     // the store's epoch and lineage, as last seen
+  Instant quiet_until_;  // elections are paused until then, because life_ changed
   const Clock& time_;
   const std::shared_ptr<Counters> counters_;
-  const std::shared_ptr<Sight> sight_;
+  const std::shared_ptr<StoreLiveness> liveness_;
   Audience& audience_;
   const std::function<void(Moved)> route_;
   std::uint64_t slots_made_ = 0;
   Mailbox<Item> mailbox_;
   std::thread thread_;
 
-  // The thread's own.
+  // Used only by the lane's thread.
   std::vector<Item> items_;  // of this turn
   std::unordered_map<std::string, std::unique_ptr<Slot>> slots_;
   std::vector<Slot*> work_;      // to be folded or read in this turn
   std::vector<Slot*> renewing_;  // with renewals only: to be folded at renewals_at_
   std::optional<Steady> renewals_at_;
-  std::vector<Slot*> later_;  // what this turn could not do: again at the next probe
+  std::vector<Slot*> later_;  // deferred to the next probe
   std::vector<Moved> moved_;
-  std::vector<Slot*> touched_;  // whose timers and memory are looked at when the turn ends
-  std::vector<Slot*> sweeps_;   // of targets: some of their watchers are gone
+  std::vector<Slot*> touched_;  // timers and cache entries to update at the end of the turn
+  std::vector<Slot*> sweeps_;   // target slots with closed watchers
   std::set<WaitId> cancelled_;  // in this turn, before they began to wait
   std::set<Wake> wakes_;
-  std::set<Wake> looks_;  // from when on the store must be seen, for those whose leases come near their end
+  std::set<Wake> looks_;  // when to start probing the store for leases near expiry
   std::set<std::pair<Steady, WaitId>> deadlines_;
   struct Waiting {
     Slot* slot;
@@ -240,19 +240,19 @@ class Lane final : public LaneSide {
   std::optional<Error> recovery_error_;
 
   Instant now_;
-  Steady now_at_{};  // when the store said so
+  Steady now_at_{};  // when now_ was read
   Duration now_at_boot_{0};
   Steady steady_now_{};
   Duration boot_now_{0};
   ClockWatch clock_;  // the store's against boot's, which counts suspend
   ClockWatch sleep_;  // boot's against the steady one, which does not
   std::uint64_t graces_ = 0;
-  std::string grace_;     // the last that was given
-  Steady grace_until_{};  // a lease that is over by then has had its term
+  std::string grace_;     // ID of the latest grace
+  Steady grace_until_{};  // end of that grace period
   bool grace_due_ = false;
   bool recovering_ = true;            // until the first Recovered
-  std::optional<Steady> probe_at_;    // while something has to be tried again
-  std::optional<Steady> down_since_;  // the store does not answer
+  std::optional<Steady> probe_at_;    // set while something needs a retry
+  std::optional<Steady> down_since_;  // set while the store is unreachable
   std::optional<Steady> poll_at_;
   std::unordered_map<std::string, std::string> polled_;  // the commit at which each record was at the last poll
   bool stopping_ = false;

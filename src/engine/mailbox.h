@@ -1,4 +1,4 @@
-// mailbox.h - what waits for a lane, in the order of its coming. Many threads put, one takes everything at once.
+// mailbox.h - a lane's FIFO queue. Many threads add items; one takes all of them at once.
 #pragma once
 
 #include <condition_variable>
@@ -17,8 +17,8 @@ class Mailbox {
  public:
   explicit Mailbox(std::size_t most) : most_(most) {}
 
-  // False, and `item` is untouched: it is full. One that can wait wakes nobody while the owner has said that it will
-  // look by itself (looks_soon): waking costs more than a renewal does.
+  // Returns false, leaving `item` unchanged, if the mailbox is full. An item that can wait does not wake an owner that
+  // will check soon anyway (looks_soon), because a wake-up costs more than a renewal.
   bool offer(Item& item, bool can_wait) {
     bool wake = true;
     {
@@ -32,7 +32,7 @@ class Mailbox {
     return true;
   }
 
-  // What the engine itself sends has no limit: it is bounded by the number of waiters and records.
+  // Adds an item without a limit. The engine's own items are bounded by the number of waiters and records.
   void put(Item item) {
     {
       const std::lock_guard lock(mutex_);
@@ -42,8 +42,8 @@ class Mailbox {
     wake_.notify_one();
   }
 
-  // Waits until something is there that cannot wait, or `until` has come. `into` must be empty; its memory is used
-  // again. looks_soon: `until` is soon enough for what can wait.
+  // Blocks until an urgent item arrives or `until` passes. `into` must be empty; its memory is reused. looks_soon means
+  // that `until` is early enough for items that can wait.
   void take(std::vector<Item>& into, std::optional<Steady> until, bool looks_soon) {
     std::unique_lock lock(mutex_);
     look(looks_soon);
@@ -57,7 +57,7 @@ class Mailbox {
     urgent_ = false;
   }
 
-  // For an owner that is no thread and cannot wait: whether take() would return at once; and what it would then take.
+  // Non-blocking variants for an owner without a thread: whether take() would return immediately, and its items.
   bool ready(bool looks_soon) {
     const std::lock_guard lock(mutex_);
     look(looks_soon);

@@ -1,8 +1,8 @@
-// planted.h - deliberate bugs of the engine, to see that the simulation catches them: those that only several daemons
-// and bad stores can show. The mechanism is base/planted.h.
+// planted.h - deliberate engine bugs (mutants) that the simulation must catch. They show only with several daemons or a
+// faulty store. The mechanism is in base/planted.h.
 //
-// PLANTED_IN_ENGINE(name) is false in every build but one: the simulation's syzygy_engine_planted, where it is true for
-// the bug that was chosen at run time. Each row has its site, and each site its row (tests/sim/planted_test.cpp).
+// PLANTED_IN_ENGINE(name) is always false, except in the simulation's syzygy_engine_planted, where it is true for the
+// bug selected at run time. tests/sim/planted_test.cpp checks that rows and uses match.
 #pragma once
 
 #include "base/planted.h"

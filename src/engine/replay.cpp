@@ -48,8 +48,9 @@ struct ReadNumber {
 };
 
 std::unexpected<Error> corrupt() {
-  return failure(ErrorCode::kDataLoss, "REPLAY_CORRUPT",
-                 "this is no replay file of syzygyd, or a damaged one; give a file that a frozen target left behind");
+  return failure(
+      ErrorCode::kDataLoss, "REPLAY_CORRUPT",
+      "this is not a syzygyd replay file, or it is damaged; use the file named in the frozen target's error");
 }
 
 std::string_view name_of(const round::Command& command) {
@@ -100,7 +101,7 @@ Result<Replay> decode_replay(std::string_view bytes) {
   const std::uint64_t version = in.number();
   if (in.ok() && version > kReplayVersion) {
     return failure(ErrorCode::kDataLoss, "REPLAY_NEWER",
-                   "this replay file is of version " + std::to_string(version) + "; this program knows up to " +
+                   "this replay file has version " + std::to_string(version) + "; this program supports up to " +
                        std::to_string(kReplayVersion) + ": use the syzygyd that wrote it");
   }
   Replay replay;

@@ -1,8 +1,7 @@
-// replay.h - what a broken invariant leaves behind: the record, the commands and the instant, in a file that replays
-// it.
+// replay.h - the file written when an invariant fails: the record, the commands and the time.
 //
-// The file is self-contained (settings included) and holds what the record holds: names, plans, hosts; no secrets,
-// since records have none. `syzygyd --replay FILE` folds it again and prints what happens.
+// The file is self-contained, including settings. Like the record, it holds names, plans and hosts but no secrets.
+// `syzygyd --replay FILE` repeats the fold and prints the result.
 #pragma once
 
 #include <span>
@@ -20,7 +19,7 @@ namespace syzygy::engine {
 
 struct Replay {
   bool is_barrier = false;
-  std::string broken;  // as it was found
+  std::string broken;  // the original failure
   Instant now;
   round::Settings round_settings;
   barrier::Settings barrier_settings;
@@ -32,12 +31,11 @@ std::string encode(const Replay& replay);
 // Errors: kDataLoss, reasons REPLAY_NEWER and REPLAY_CORRUPT.
 Result<Replay> decode_replay(std::string_view bytes);
 
-// Writes it into `directory` (made where it is missing) under a name of its own, and returns the path. Error:
+// Writes the file under a unique name in `directory`, which is created if needed, and returns its path. Error:
 // kUnavailable REPLAY_NOT_WRITTEN.
 Result<std::string> write_replay(const std::string& directory, const std::string& name, const Replay& replay);
 
-// Folds the file's commands into its record again. Returns what broke ("" if nothing does any more) and, for people,
-// what went in.
+// Repeats the fold. `broken` is the failed invariant, or empty if none fails now; `text` describes the input.
 struct Replayed {
   std::string broken;
   std::string text;

@@ -1,7 +1,7 @@
 // sink.h - one subscriber's callback, which is never called again once close() has returned.
 //
-// The engine's threads call it, any thread closes it, also from inside the callback itself. Whoever closes it must not
-// hold a lock that the callback takes.
+// Engine threads call it. Any thread may close it, even from inside the callback, but not while holding a lock that the
+// callback takes.
 #pragma once
 
 #include <atomic>

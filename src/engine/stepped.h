@@ -1,7 +1,7 @@
-// stepped.h - an engine without threads: whoever made it calls its turns. For the simulation, which owns time.
+// stepped.h - an engine without threads, whose owner runs the turns. Used by the simulation, which controls time.
 //
-// It is the same engine, turn for turn; only who calls the turns differs. Everything is called from one thread, and a
-// callback of a turn may submit, but not turn.
+// It behaves exactly like the threaded engine. Call everything from one thread. A callback may submit commands but must
+// not call turn().
 #pragma once
 
 #include <memory>
@@ -14,9 +14,9 @@ namespace syzygy::engine {
 
 class SteppedEngine : public Engine {
  public:
-  // When turn() has something to do; nullopt: not before something comes. Ask again after every call of the engine.
+  // When turn() next has work; nullopt: not until something is submitted. Call it again after every engine call.
   virtual std::optional<Steady> due() = 0;
-  // What the lanes that are due would do if they woke now.
+  // Runs one turn of every lane that is due.
   virtual void turn() = 0;
 };
 

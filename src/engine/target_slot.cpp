@@ -47,8 +47,8 @@ std::vector<HistoryRow> TargetMachine::rows(const Decision& decision) {
   return rows;
 }
 
-// Below it the store drops the rows. Only now and then, since each time costs the store a search: when the events of
-// this commit step over a multiple of kTrimEvery.
+// The revision below which the store drops history rows. Trimming costs the store a search, so it happens only when
+// this commit's events cross a multiple of kTrimEvery.
 std::uint64_t TargetMachine::floor(const Decision& decision, const Options& options) {
   if (options.history_max == 0 || decision.events.empty()) return 0;
   const std::uint64_t newest = decision.events.back().revision.value;
@@ -95,8 +95,8 @@ void TargetSlot::adopt(round::Record record) {
   loaded_ = true;
 }
 
-// A record that is older than what was seen here, or of a life that knows nothing of it: the store went back in time.
-// What was seen is put to it, and decides there (round/resync.cpp).
+// Detects a restored or reset store: the loaded record is older than the one seen here, or has an unrelated epoch. The
+// known state is then submitted as a reminder, which round/resync.cpp handles.
 void TargetSlot::compare(const round::Record& loaded) {
   const TargetStatePtr seen = state_ && version_ ? state_ : before_;
   before_ = nullptr;
@@ -126,7 +126,7 @@ Result<void> TargetSlot::take(std::optional<Loaded> loaded, bool hinted) {
     }
   }
   if (!told_any_ && PLANTED_IN_ENGINE(token_reset_on_restart)) record.token = Token{};
-  // A record's life begins with the store's; one that went back has another since.
+  // A record starts with the store's epoch, and gets a new one after a restore.
   if (record.epoch.empty()) record.epoch = lane_.store().epoch();
   if (readable) compare(record);
   version_ = loaded ? std::optional(loaded->version) : std::nullopt;
@@ -136,10 +136,10 @@ Result<void> TargetSlot::take(std::optional<Loaded> loaded, bool hinted) {
   if (!frozen_) learn_wake(state_->record);
 
   const Revision now = state_->record.revision;
-  if (gap_due_) {  // they are told once the reminder is folded
+  if (gap_due_) {  // watchers are notified once the reminder is folded
     recent_.clear();
   } else if (told_any_ && (now != told_ || told_epoch != state_->epoch)) {
-    // Somebody else wrote it: whoever watches here hears what happened in between.
+    // Another daemon wrote the record: send local watchers the intervening events.
     const bool goes_on = now > told_ && told_epoch == state_->epoch;
     auto events = goes_on && !sinks_.empty() ? events_between(told_, now) : std::nullopt;
     recent_.clear();
@@ -245,7 +245,7 @@ void TargetSlot::get_after(WaitId id, Steady deadline, Wait wait) {
 }
 
 void TargetSlot::watch(SinkPtr sink, std::string epoch, Revision after) {
-  // It saw more, at another daemon, than is known here: what is cached is old.
+  // The watcher saw a newer revision on another daemon, so the cache is stale.
   if (loaded_ && !frozen_ && epoch == state_->epoch && after > state_->record.revision) unload();
   new_watches_.push_back({std::move(sink), std::move(epoch), after});
 }
@@ -269,7 +269,7 @@ void TargetSlot::answer(WaitId id, Result<TargetStatePtr> with) {
   auto node = waits_.extract(id);
   if (node.empty()) return;
   lane_.wait_over(id);
-  node.mapped().place = Place();  // whoever asks again when he hears this finds it free
+  node.mapped().place = Place();  // free the place first, in case the callback waits again
   node.mapped().done(std::move(with));
 }
 
@@ -295,7 +295,7 @@ void TargetSlot::serve_reads(const Error* error) {
 void TargetSlot::serve_watches() {
   for (Watch& watch : std::exchange(new_watches_, {})) {
     if (watch.sink->closed()) continue;
-    if (!version_ && watch.after.value > 0) {  // the store has lost what it saw
+    if (!version_ && watch.after.value > 0) {  // the store has lost the revision that the watcher saw
       watch.lost = true;
       new_watches_.push_back(std::move(watch));
       continue;
@@ -342,16 +342,16 @@ std::optional<std::vector<round::Event>> TargetSlot::events_between(Revision aft
 
 void TargetSlot::expire(WaitId id) {
   if (!loaded_) {
-    answer(id, failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-                       "the store could not be reached while you waited for target " + printable(name_, 200) +
-                           "; try again"));
+    answer(id,
+           failure(ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+                   "the store could not be reached while waiting for target " + printable(name_, 200) + "; try again"));
     return;
   }
   answer(id, present());
 }
 
 void TargetSlot::cancel(WaitId id) {
-  answer(id, failure(ErrorCode::kCancelled, "WAIT_CANCELLED", "the caller gave up waiting"));
+  answer(id, failure(ErrorCode::kCancelled, "WAIT_CANCELLED", "the caller cancelled the wait"));
 }
 
 void TargetSlot::end_waits(const Error& error) {

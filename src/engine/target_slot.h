@@ -1,4 +1,4 @@
-// target_slot.h - the slot of a target: rounds fold here, and whoever watches the target is told from here.
+// target_slot.h - the slot of a target. It folds round commands and notifies the target's watchers.
 #pragma once
 
 #include <deque>
@@ -34,7 +34,7 @@ struct TargetMachine {
   static std::string encode_command(const Command& command) { return round::encode(command); }
   static std::vector<HistoryRow> rows(const Decision& decision);
   static std::uint64_t floor(const Decision& decision, const Options& options);
-  // By those who watch elsewhere.
+  // Whether watchers on other daemons need a hint.
   static bool is_seen(const Record& /*before*/, const Decision& decision) { return !decision.events.empty(); }
   static void for_each_milestone(const Decision& decision, const std::function<void(const std::string&)>& visit);
 };
@@ -45,8 +45,8 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
       : FoldingSlot(lane, std::move(key), std::move(name)), heartbeat_tick_(tick_of(key_)) {}
   ~TargetSlot() override;
 
-  // A live instance of the application says again that it runs: answered from what is known, and written down with the
-  // others when the first of their leases needs it. False: `attend` has to be folded.
+  // Answers a routine report of a live instance from memory. Such reports are stored together when the first of their
+  // leases needs it. Returns false if `attend` must be folded.
   bool hears(round::Attend& attend, const Engine::OnTarget& done, Instant now);
 
   void get(Engine::OnState done) { gets_.push_back(std::move(done)); }
@@ -74,7 +74,7 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
     SinkPtr sink;
     std::string epoch;
     Revision after;
-    bool lost = false;  // what it saw was not there
+    bool lost = false;  // the store lacked the revision that it had seen
   };
 
   const round::Record& record() const override { return state_->record; }
@@ -94,19 +94,19 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
   void compare(const round::Record& loaded);
   void count_resync(bool resynchronises);
 
-  const std::uint64_t heartbeat_tick_;  // at which its renewals come
+  const std::uint64_t heartbeat_tick_;  // when its renewals arrive
   TargetStatePtr state_;                // null: not loaded
-  TargetStatePtr before_;               // the newest that was known when it was unloaded
+  TargetStatePtr before_;               // the last state before unload()
   bool resynchronises_ = false;
-  bool gap_due_ = false;  // the record went back: whoever watches hears that events are missing
-  Revision told_;         // what the watchers know
+  bool gap_due_ = false;  // the record regressed, so the next update has `gap`
+  Revision told_;         // the last revision sent to watchers
   bool told_any_ = false;
   std::deque<round::Event> recent_;  // the newest events, for watchers that resume
   std::vector<Engine::OnState> gets_;
   std::vector<Watch> new_watches_;
   std::vector<SinkPtr> sinks_;
   std::unordered_map<WaitId, Wait> waits_;
-  std::unordered_map<std::string, Instant> heard_;  // instances, since their leases were written last
+  std::unordered_map<std::string, Instant> heard_;  // instances that reported since their leases were stored
 };
 
 }  // namespace syzygy::engine

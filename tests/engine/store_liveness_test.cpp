@@ -1,6 +1,6 @@
 // Who judges that a lease was not renewed must have seen that it could be: several daemons on one store, of which some
 // asked it nothing while it was away. Time is the test's own.
-#include "engine/sight.h"
+#include "engine/store_liveness.h"
 
 #include <algorithm>
 
@@ -125,55 +125,55 @@ struct Fleet {
   const std::vector<std::string> targets = {"a", "b", "c", "d", "e", "f", "g", "h"};
 };
 
-TEST(Sight, AGapCountsForThoseThatItCouldCost) {
-  Sight sight(true);
-  EXPECT_EQ(sight.seen_since(5s, 100s), 100s) << "nothing was ever seen";
-  sight.answered(100s, 100s);
-  for (Duration at = 102s; at <= 110s; at += 2s) sight.answered(at, at);
-  EXPECT_EQ(sight.seen_since(5s, 111s), 100s);
-  EXPECT_EQ(sight.seen_since(1s, 111s), 110s) << "whom two seconds can cost his lease cannot rely on these";
-  EXPECT_EQ(sight.seen_since(5s, 116s), 116s) << "nor anybody now";
-  sight.answered(117s, 117s);
-  for (Duration at = 119s; at <= 125s; at += 2s) sight.answered(at, at);
-  EXPECT_EQ(sight.seen_since(5s, 126s), 117s);
-  EXPECT_EQ(sight.seen_since(7s, 126s), 100s);
+TEST(StoreLiveness, AGapCountsForThoseThatItCouldCost) {
+  StoreLiveness liveness(true);
+  EXPECT_EQ(liveness.seen_since(5s, 100s), 100s) << "nothing was ever seen";
+  liveness.answered(100s, 100s);
+  for (Duration at = 102s; at <= 110s; at += 2s) liveness.answered(at, at);
+  EXPECT_EQ(liveness.seen_since(5s, 111s), 100s);
+  EXPECT_EQ(liveness.seen_since(1s, 111s), 110s) << "whom two seconds can cost his lease cannot rely on these";
+  EXPECT_EQ(liveness.seen_since(5s, 116s), 116s) << "nor anybody now";
+  liveness.answered(117s, 117s);
+  for (Duration at = 119s; at <= 125s; at += 2s) liveness.answered(at, at);
+  EXPECT_EQ(liveness.seen_since(5s, 126s), 117s);
+  EXPECT_EQ(liveness.seen_since(7s, 126s), 100s);
 }
 
-TEST(Sight, AnAnswerProvesTheTimeOfItsQuestionOnly) {
-  Sight sight(true);
-  sight.answered(100s, 100s);
-  sight.answered(101s, 110s);
-  EXPECT_EQ(sight.seen_since(8s, 110s), 110s) << "it may have been away for nine of the ten seconds";
-  sight.answered(110s, 110s);
-  EXPECT_EQ(sight.seen_since(8s, 111s), 110s);
-  EXPECT_EQ(sight.seen_since(10s, 111s), 100s);
+TEST(StoreLiveness, AnAnswerProvesTheTimeOfItsQuestionOnly) {
+  StoreLiveness liveness(true);
+  liveness.answered(100s, 100s);
+  liveness.answered(101s, 110s);
+  EXPECT_EQ(liveness.seen_since(8s, 110s), 110s) << "it may have been away for nine of the ten seconds";
+  liveness.answered(110s, 110s);
+  EXPECT_EQ(liveness.seen_since(8s, 111s), 110s);
+  EXPECT_EQ(liveness.seen_since(10s, 111s), 100s);
 }
 
-TEST(Sight, AStoreThatTakesNoWritesIsNotSeen) {
+TEST(StoreLiveness, AStoreThatTakesNoWritesIsNotSeen) {
   for (const bool shared : {true, false}) {
-    Sight sight(shared);
-    sight.answered(100s, 100s);
-    sight.refused(101s);
-    sight.answered(102s, 102s);
-    EXPECT_EQ(sight.seen_since(60s, 103s), 101s);
+    StoreLiveness liveness(shared);
+    liveness.answered(100s, 100s);
+    liveness.refused(101s);
+    liveness.answered(102s, 102s);
+    EXPECT_EQ(liveness.seen_since(60s, 103s), 101s);
   }
 }
 
-TEST(Sight, ALaneAloneWithItsStoreNeedsNoProof) {
-  const Sight sight(false);
-  EXPECT_LT(sight.seen_since(1s, 100s), 0s);
+TEST(StoreLiveness, ALaneAloneWithItsStoreNeedsNoProof) {
+  const StoreLiveness liveness(false);
+  EXPECT_LT(liveness.seen_since(1s, 100s), 0s);
 }
 
-TEST(Sight, ForgetsNoGapThatMatters) {
-  Sight sight(true);
+TEST(StoreLiveness, ForgetsNoGapThatMatters) {
+  StoreLiveness liveness(true);
   Duration at = 0s;
   for (Duration gap = 60s; gap > 1s; gap -= 50ms) {
     at += gap;
-    sight.answered(at, at);
+    liveness.answered(at, at);
   }
-  EXPECT_EQ(sight.seen_since(1s, at), at);
-  EXPECT_EQ(sight.seen_since(1'060ms, at), at - 1'050ms);
-  EXPECT_GE(sight.seen_since(59s, at), 60s + 59'950ms + 59'900ms) << "it is not forgotten that there was a long one";
+  EXPECT_EQ(liveness.seen_since(1s, at), at);
+  EXPECT_EQ(liveness.seen_since(1'060ms, at), at - 1'050ms);
+  EXPECT_GE(liveness.seen_since(59s, at), 60s + 59'950ms + 59'900ms) << "it is not forgotten that there was a long one";
 }
 
 // Seen by simulation: renewals were refused by one daemon, and a lane of another, which had nothing to ask meanwhile,
