@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <utility>
+
+#include "base/percent.h"
 
 namespace syzygy::address {
 namespace {
@@ -17,12 +20,6 @@ bool begins_with(std::string_view text, std::string_view word) {
          std::ranges::equal(text.substr(0, word.size()), word, [](char a, char b) { return small(a) == b; });
 }
 
-int digit_of(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char letter = small(c);
-  return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
-
 bool holds_secret(std::string_view name) {
   constexpr std::array<std::string_view, 6> kWords = {"pass", "pwd", "secret", "token", "auth", "credential"};
   std::string word(name);
@@ -32,7 +29,7 @@ bool holds_secret(std::string_view name) {
          std::ranges::any_of(kWords, [&](std::string_view one) { return word.contains(one); });
 }
 
-// The values of parameters that are secrets by their name, from `at` on.
+// Redacts the values of parameters whose names suggest a secret, starting at `at`.
 std::string without_secret_values(std::string text, std::size_t at) {
   while ((at = text.find_first_of("?&", at)) != std::string::npos) {
     const std::size_t name = ++at;
@@ -74,7 +71,7 @@ std::string redacted(std::string_view address) {
   const std::size_t scheme = address.find("://");
   const std::size_t begin = scheme == std::string_view::npos ? 0 : scheme + 3;
   const std::size_t colon = address.find(':', begin);
-  // The last one of all: a password may have an "@" itself.
+  // Use the last "@": the password may contain one.
   const std::size_t at = address.rfind('@');
   std::string shown(address);
   std::size_t rest = begin;
@@ -97,7 +94,7 @@ std::string without_passwords(std::string_view text) {
       --begin;
     }
     std::size_t end = std::min(text.find_first_of(kSpace, mark), text.size());
-    // Quotes around it are not of it; one within may be.
+    // Enclosing quotes are not part of the URL; other quotes may be.
     if (begin > 0 && std::string_view("\"'`").contains(text[begin - 1])) {
       end = std::min(end, text.find(text[begin - 1], mark));
     }
@@ -105,7 +102,7 @@ std::string without_passwords(std::string_view text) {
     text.remove_prefix(end);
   }
   shown.append(text);
-  // "host=db password=...": libpq's other form, which is no URL.
+  // libpq's keyword/value form: "host=db password=...".
   constexpr std::string_view kWord = "password=";
   for (std::size_t at = shown.find(kWord); at != std::string::npos; at = shown.find(kWord, at)) {
     at += kWord.size();
@@ -142,18 +139,9 @@ std::string without(std::string text, const std::vector<std::string>& secrets) {
 }
 
 bool decode(std::string_view text, std::string& into) {
-  into.clear();
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      into += text[i];
-      continue;
-    }
-    const int high = i + 2 < text.size() ? digit_of(text[i + 1]) : -1;
-    const int low = i + 2 < text.size() ? digit_of(text[i + 2]) : -1;
-    if (high < 0 || low < 0 || high + low == 0) return false;
-    into += static_cast<char>(high * 16 + low);
-    i += 2;
-  }
+  auto decoded = percent_decode(text);
+  if (!decoded || text.contains("%00")) return false;
+  into = *std::move(decoded);
   return true;
 }
 

@@ -1,8 +1,7 @@
-// address.h - what holds for every address of a database or a store: how it is taken from where people keep it, and how
-// it is shown.
+// address.h - helpers shared by all database and store URLs: classification, query parsing and redaction.
 //
-// An address may hold a password, and people write passwords as they are: with a "/", an "@" or a "?" in them. So what
-// is shown of an address never follows from where its parts should end. Pure; any thread.
+// Users often write passwords without encoding "/", "@" or "?", so redaction never relies on where the URL's components
+// should end. Pure; any thread.
 #pragma once
 
 #include <string>
@@ -14,41 +13,40 @@ namespace syzygy::address {
 
 enum class Kind { kPostgres, kSqlite, kOther };
 
-// By how it begins, in any tool's spelling: "postgresql+psycopg://", "jdbc:sqlite:", "file:". Spaces around it are not
-// looked at.
+// Classifies by scheme, in any tool's spelling: "postgresql+psycopg://", "jdbc:sqlite:", "file:". Ignores surrounding
+// whitespace.
 Kind kind_of(std::string_view address);
 
-// Without the white space around it: a secret that was made with `echo`, or saved on Windows, ends with a line break.
+// Strips surrounding whitespace: a secret created with `echo`, or saved on Windows, ends with a line break.
 std::string_view trimmed(std::string_view value);
 
-// One address, whole, with "***" for all that could be a password in it.
+// Replaces everything that could be a password in one complete URL with "***".
 std::string redacted(std::string_view address);
 
-// A text (a message, a command line) in which addresses may stand, each as redacted() shows it. Where one ends is
-// guessed: who has the address itself gives it to without().
+// Applies redacted() to each URL in a message or command line. The end of each URL is guessed; if the secrets are
+// known, use without().
 std::string without_passwords(std::string_view text);
 
-// The same of a text that may hold words of a command line, as a parser's complaint does: of those it is known where
-// they end.
+// The same for a text that may quote the command-line arguments `words`, whose ends are known exactly.
 std::string without_passwords(std::string_view text, const std::vector<std::string_view>& words);
 
-// `text` with "***" for each of the secrets.
+// Replaces each of the secrets in `text` with "***".
 std::string without(std::string text, const std::vector<std::string>& secrets);
 
-using Pairs = std::vector<std::pair<std::string, std::string>>;  // names and values, in the order in which they stood
+using Pairs = std::vector<std::pair<std::string, std::string>>;  // names and values, in their original order
 
-// "a=1&b&c=%20" taken apart, decoded. A name without "=" has no value, and neither has one with a broken "%".
+// One parameter of a query such as "a=1&b&c=%20".
 struct Parameter {
-  std::string_view name;  // as it stands
+  std::string_view name;  // not decoded
   std::string value;
-  bool whole = false;  // it has a "=", and its value could be decoded
+  bool whole = false;  // false if "=" is missing or the value cannot be decoded
 };
 std::vector<Parameter> parameters_of(std::string_view query);
 
-// The bytes that "%41" and its like stand for; false: a "%" has no two digits behind it, or stands for a NUL.
+// percent_decode() for values that become C strings. Returns false on a malformed escape or on "%00".
 bool decode(std::string_view text, std::string& into);
 
-// Whether a word that nobody knows may be shown: a parameter's name, not a piece of a password.
+// Whether an unknown word looks like a parameter name rather than part of a password, and so may be printed.
 bool is_plain_name(std::string_view name);
 
 }  // namespace syzygy::address

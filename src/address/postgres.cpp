@@ -17,7 +17,7 @@ namespace syzygy::address {
 namespace {
 
 constexpr std::string_view kEncode =
-    "In a user or a password write %2F for /, %40 for @, %3A for :, %3F for ?, %23 for # and %25 for %";
+    "Percent-encode the user name and password: %2F for /, %40 for @, %3A for :, %3F for ?, %23 for # and %25 for %";
 
 // The names that this libpq knows.
 const std::vector<std::string>& keywords_of_libpq() {
@@ -70,19 +70,19 @@ bool is_port(std::string_view text) {
   return text.empty() || (error == std::errc() && end == text.data() + text.size() && port != 0);
 }
 
-// "...@host/database": the true end of an address whose password has an "@" and a "?" in it.
+// "...@host/database": the real end of a URL whose password contains "@" and "?".
 bool ends_as_an_address(std::string_view value) {
   return value.contains('@') && value.substr(value.find('@')).contains('/');
 }
 
-// "user=app@server" is meant so. Elsewhere an "@" ends a password that has a "?" in it.
+// "user=app@server" is valid. In other parameters, an "@" is the end of a password that contains "?".
 bool may_have_at(std::string_view keyword) {
   constexpr std::array<std::string_view, 6> kNames = {"user",        "password", "application_name",
                                                       "sslpassword", "options",  "dbname"};
   return std::ranges::find(kNames, keyword) != kNames.end();
 }
 
-// Where each part of a URL stands, as libpq cuts it: a user ends at the first "@" that no "/" comes before.
+// The components of a URL as libpq splits it: the credentials end at the first "@", unless a "/" precedes it.
 struct Parts {
   std::string_view user;
   std::string_view password;
@@ -107,7 +107,7 @@ Parts parts_of(std::string_view rest) {
   return parts;
 }
 
-// As the server cuts them: at blanks without a backslash.
+// Splits as the server does: at whitespace that is not escaped with a backslash.
 std::vector<std::string> words_of_options(std::string_view options) {
   std::vector<std::string> words(1);
   for (std::size_t i = 0; i < options.size(); ++i) {
@@ -122,7 +122,7 @@ std::vector<std::string> words_of_options(std::string_view options) {
   return words;
 }
 
-// `"My app", public` -> My app. What "$user" stands for is not known here: it is left out.
+// `"My app", public` -> My app. Skips "$user", which cannot be resolved here.
 std::string first_of_path(std::string_view path) {
   while (!path.empty()) {
     const std::size_t start = std::min(path.find_first_not_of(" \t,"), path.size());
@@ -153,13 +153,13 @@ class Reader {
   Result<Postgres> read(std::string_view url) {
     url = trimmed(url);
     if (std::ranges::any_of(url, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; })) {
-      return refuse("it has a line break or a tab in the middle. Join its lines");
+      return refuse("it contains a line break, tab or other control character. Put the URL on one line");
     }
     const Parts parts = parts_of(url.substr(std::min(url.find("://"), url.size() - 3) + 3));
     if (auto done = take_place(parts); !done) return std::unexpected(done.error());
     const std::vector<Parameter> parameters = parameters_of(parts.query);
     for (std::size_t i = 0; i < parameters.size(); ++i) {
-      // What an "@" comes after may be a piece of a password: such a word is never shown.
+      // A name that precedes an "@" may be part of a password, so it is never printed.
       const auto from = static_cast<std::size_t>(parameters[i].name.data() - parts.query.data());
       const bool may_be_secret = parts.query.find('@', from) != std::string_view::npos;
       if (auto done = take(parameters[i], may_be_secret); !done) return std::unexpected(done.error());
@@ -172,11 +172,11 @@ class Reader {
  private:
   [[nodiscard]] std::unexpected<Error> refuse(const std::string& why) const {
     return failure(ErrorCode::kInvalidArgument, std::string(asks_.reason),
-                   "The address in " + std::string(asks_.flag) + " cannot be read: " + why +
-                       ". It looks like postgresql://user:password@host:5432/database.");
+                   "Invalid URL in " + std::string(asks_.flag) + ": " + why +
+                       ". The format is postgresql://user:password@host:5432/database.");
   }
   [[nodiscard]] std::unexpected<Error> refuse_special() const {
-    return refuse("a special character in it is not encoded. " + std::string(kEncode));
+    return refuse("it contains an unencoded special character. " + std::string(kEncode));
   }
 
   Result<void> take_place(const Parts& parts) {
@@ -184,7 +184,7 @@ class Reader {
     std::string text;
     for (const auto& [keyword, part] :
          {std::pair("user", parts.user), std::pair("password", parts.password), std::pair("dbname", parts.database)}) {
-      if (!decode(part, text)) return refuse("a % in it has no two digits behind it. " + std::string(kEncode));
+      if (!decode(part, text)) return refuse("a % is not followed by two hexadecimal digits. " + std::string(kEncode));
       if (!text.empty()) set(address_.keywords, keyword, text);
     }
     if (!parts.password.empty()) address_.secrets.emplace_back(parts.password);
@@ -199,22 +199,23 @@ class Reader {
       const std::string_view one = rest.substr(0, rest.find(','));
       const std::size_t bracket = one.starts_with('[') ? one.find(']') : std::string_view::npos;
       if (one.starts_with('[') && bracket == std::string_view::npos) {
-        return refuse("an IPv6 address lacks its closing bracket: [::1]:5432");
+        return refuse("an IPv6 address has no closing bracket, as in [::1]:5432");
       }
       const std::size_t name_end =
           bracket == std::string_view::npos ? std::min(one.find(':'), one.size()) : bracket + 1;
       const std::string_view name =
           bracket == std::string_view::npos ? one.substr(0, name_end) : one.substr(1, bracket - 1);
       const std::string_view port = one.substr(std::min(name_end + 1, one.size()));
-      // A password whose host is missing, or that has a "/" in it, stands where the port should.
+      // If the host is missing or the password contains "/", the password is parsed as the port.
       if ((name_end < one.size() && one[name_end] != ':') || !is_port(port)) {
         return refuse(
-            "what stands behind the host is no port from 1 to 65535. If it is a password, special characters "
-            "in it are not encoded, or @HOST is missing behind it. " +
+            "the port is not a number from 1 to 65535. If the URL has a password, either it contains special "
+            "characters or @HOST is missing after it. " +
             std::string(kEncode));
       }
       std::string host;
-      if (!decode(name, host)) return refuse("a % in its host has no two digits behind it");
+      if (!decode(name, host))
+        return refuse("a % in the host is not followed by two hexadecimal digits; write %25 for %");
       names += host;
       ports += port;
       if (one.size() == rest.size()) break;
@@ -236,8 +237,8 @@ class Reader {
     const bool ssl = is("ssl");
     if (!own && !of_libpq && !meaning && !ssl) return refuse_unknown(name, may_be_secret);
     if (!parameter.whole) {
-      return refuse("its parameter " + name + " has no value that can be read: it is " + name +
-                    "=VALUE, where % is written %25");
+      return refuse("parameter " + name + " has a missing or malformed value; write " + name +
+                    "=VALUE, with %25 for %");
     }
     if (!own && ends_as_an_address(parameter.value)) return refuse_special();
     if (own) {
@@ -255,7 +256,7 @@ class Reader {
   }
 
   void take_keyword(std::string_view name, const std::string& value) {
-    // node-postgres' word for TLS whose certificate nobody looks at.
+    // "no-verify" is node-postgres's name for TLS without certificate verification.
     set(address_.keywords, name, name == "sslmode" && value == "no-verify" ? "require" : value);
   }
 
@@ -267,14 +268,14 @@ class Reader {
         take_keyword(meaning.name, value);
         return {};
       case Meaning::What::kElsewhere:
-        return refuse("its parameter " + name + " is not known here: " + std::string(meaning.name));
+        return refuse("parameter " + name + " is not supported; " + std::string(meaning.name));
       case Meaning::What::kSetting:
       case Meaning::What::kSchema:
         break;
     }
     const bool schema = meaning.what == Meaning::What::kSchema;
     if (!asks_.schema_is.empty() && (schema || meaning.name == "search_path")) {
-      return refuse("its parameter " + name + " is not known here: write " + std::string(asks_.schema_is));
+      return refuse("parameter " + name + " is not supported; use " + std::string(asks_.schema_is));
     }
     if (!schema) {
       set(address_.settings, meaning.name, value);
@@ -291,10 +292,9 @@ class Reader {
     std::vector<std::string_view> names(asks_.own.begin(), asks_.own.end());
     for (const std::string& keyword : keywords_of_libpq()) names.emplace_back(keyword);
     const std::string_view meant = nearest(name, names);
-    return refuse("its parameter " + name + " is not known" +
-                  (meant.empty()
-                       ? ". Leave it out; or, if it is a setting of the server, write options=-c%20" + name + "%3DVALUE"
-                       : "; write " + std::string(meant) + ", if that is meant"));
+    return refuse("unknown parameter " + name +
+                  (meant.empty() ? ". Remove it or, if it is a server setting, use options=-c%20" + name + "%3DVALUE"
+                                 : "; use " + std::string(meant) + " if that is what you meant"));
   }
 
   // sslrootcert=system, as libpq 16 defines it. An older libpq takes it for a missing file, and then does not verify.
@@ -322,7 +322,7 @@ class Reader {
     address_.port = effective(given, "port", "PGPORT");
     address_.user = effective(given, "user", "PGUSER");
     address_.database = effective(given, "dbname", "PGDATABASE");
-    // Of a password that is also a name, the name may be shown.
+    // A password that equals the host, user or database is not redacted, so that messages can show that name.
     std::erase_if(address_.secrets, [&](const std::string& secret) {
       return secret.empty() || secret == address_.host || secret == address_.user || secret == address_.database;
     });

@@ -1,9 +1,8 @@
-// postgres.h - the address of a PostgreSQL database, of a target or of a store, as other tools and people write it.
+// postgres.h - parses the PostgreSQL URL of a target or store, including the spellings of other tools.
 //
-// It is taken apart here, once, and not by libpq alone: that one ends a password at the first "/" and shows what
-// follows as a port, a host or a parameter. What is accepted means what its writer meant; all else is refused with its
-// name and with what to write instead. No message holds a piece of a password. Nothing is opened; the environment's
-// PGHOST and its like are read.
+// libpq's parser is not enough: it ends a password at the first "/" and then prints the rest as a port, host or
+// parameter. An unknown or ambiguous part is rejected with advice, never guessed at. No error contains any part of a
+// password. Opens no connection, but reads libpq's environment variables (PGHOST and others).
 #pragma once
 
 #include <optional>
@@ -17,56 +16,56 @@
 namespace syzygy::address {
 
 struct Postgres {
-  Pairs keywords;  // libpq's, with their values
-  // Settings of the server that the address asks for: search_path, role, timeouts. They go to the session by SQL, for
-  // a pooler takes none with the connection.
+  Pairs keywords;  // libpq's connection keywords
+  // Server settings from the URL: search_path, role, timeouts. They are set with SQL, because poolers do not accept
+  // them as startup options.
   Pairs settings;
-  Pairs own;                         // parameters that Asks::own names
-  std::vector<std::string> secrets;  // that no message may hold
-  std::string host;  // for people, as the user, the port and the database; from the environment where the
-  std::string port;  // address does not say; "" where nothing does
+  Pairs own;                         // the parameters listed in Asks::own
+  std::vector<std::string> secrets;  // must not appear in any message
+  // For display only. Each comes from the URL, else from the environment, else is empty.
+  std::string host;
+  std::string port;
   std::string user;
   std::string database;
 
   [[nodiscard]] bool has(std::string_view keyword) const;
-  // The schema that comes first in the search_path that the address or PGOPTIONS sets; nullopt: neither does.
+  // The first schema of the search_path set by the URL or PGOPTIONS; nullopt if neither sets one.
   [[nodiscard]] std::optional<std::string> first_schema() const;
 };
 
-// Who asks for it.
+// What differs between the callers of read_postgres().
 struct Asks {
   std::string_view flag;                // "--database"
-  std::string_view reason;              // of the errors, all of them kInvalidArgument
-  std::vector<std::string_view> own{};  // parameters that are the caller's: nothing is known of them here
-  std::string_view schema_is{};         // what sets the schema here instead of search_path; "": search_path does
+  std::string_view reason;              // Error::reason; the code is always kInvalidArgument
+  std::vector<std::string_view> own{};  // parameters that the caller interprets itself
+  std::string_view schema_is{};         // the parameter to use instead of search_path; empty allows search_path
 };
 
 Result<Postgres> read_postgres(std::string_view url, const Asks& asks);
 
-// As libpq takes it: "host='db' port='5432' ".
+// Formats a libpq connection string: "host='db' port='5432' ".
 std::string conninfo(const Pairs& keywords);
 
-// Settings of the server as they go with a connection, for libpq's `options` and for PGOPTIONS: "-c role=app -c
-// a=b\ c".
+// Formats server settings for libpq's `options` and PGOPTIONS: "-c role=app -c a=b\ c".
 std::string as_options(const Pairs& settings);
 
-// ---- postgres_parameters.cpp: what parameters of other tools mean
+// ---- postgres_parameters.cpp: the URL parameters of other tools
 
 struct Meaning {
   enum class What {
-    kNothing,    // it is about a pool or a driver; one connection that sends plain statements needs no word of it
-    kKeyword,    // libpq's `name`
-    kSetting,    // the server's `name`
-    kSchema,     // one schema's name, spelled as it is
-    kElsewhere,  // refused: `name` says what to write instead
+    kNothing,    // ignored: configures a pool or driver, and does not affect a single plain connection
+    kKeyword,    // sets the libpq keyword `name`
+    kSetting,    // sets the server setting `name`
+    kSchema,     // a single schema name, case-sensitive
+    kElsewhere,  // rejected; `name` holds the advice
   };
   What what = What::kNothing;
   std::string_view name{};
 };
-// nullopt: nobody is known to write it.
+// Returns nullopt for an unknown parameter.
 std::optional<Meaning> meaning_of(std::string_view parameter);
 
-// The name in `names` that somebody may have meant; "" where none is close.
+// The closest match for a misspelled `name`; empty if none is close.
 std::string_view nearest(std::string_view name, const std::vector<std::string_view>& names);
 
 }  // namespace syzygy::address

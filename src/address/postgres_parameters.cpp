@@ -1,6 +1,6 @@
-// Parameters that stand in people's addresses for the sake of their application's driver or of another migration tool.
-// From the documents of libpq, pgx, lib/pq, node-postgres, pgjdbc, Npgsql, asyncpg, SQLAlchemy, ActiveRecord, Ecto,
-// Prisma and golang-migrate.
+// URL parameters meant for an application's driver or for another migration tool. Taken from the documentation of
+// libpq, pgx, lib/pq, node-postgres, pgjdbc, Npgsql, asyncpg, SQLAlchemy, ActiveRecord, Ecto, Prisma and
+// golang-migrate.
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -16,17 +16,17 @@ namespace {
 using What = Meaning::What;
 
 struct Known {
-  std::string_view parameter;  // in small letters
+  std::string_view parameter;  // lower case
   Meaning meaning;
 };
 
 constexpr std::array kKnown = {
-    // Where tables without a schema are looked for, and made.
+    // The schema for unqualified names.
     Known{"search_path", {What::kSetting, "search_path"}},
     Known{"currentschema", {What::kSetting, "search_path"}},
     Known{"schema", {What::kSchema}},
 
-    // Settings of the server that drivers pass on by their names.
+    // Server settings that drivers pass through by name.
     Known{"role", {What::kSetting, "role"}},
     Known{"statement_timeout", {What::kSetting, "statement_timeout"}},
     Known{"x-statement-timeout", {What::kSetting, "statement_timeout"}},
@@ -42,21 +42,22 @@ constexpr std::array kKnown = {
     Known{"standard_conforming_strings", {What::kSetting, "standard_conforming_strings"}},
     Known{"extra_float_digits", {What::kSetting, "extra_float_digits"}},
 
-    // libpq's own under another name.
+    // Aliases of libpq keywords.
     Known{"applicationname", {What::kKeyword, "application_name"}},
     Known{"connecttimeout", {What::kKeyword, "connect_timeout"}},
     Known{"logintimeout", {What::kKeyword, "connect_timeout"}},
     Known{"username", {What::kKeyword, "user"}},
     Known{"targetservertype", {What::kKeyword, "target_session_attrs"}},
 
-    // Said to this program by a flag, a marker or a command of its own.
-    Known{"lock_timeout", {What::kElsewhere, "leave it out, and give --lock-timeout"}},
-    Known{"x-migrations-table", {What::kElsewhere, "leave it out: it names golang-migrate's own table"}},
-    Known{"x-migrations-table-quoted", {What::kElsewhere, "leave it out: it is about golang-migrate's own table"}},
-    Known{"sslaccept", {What::kElsewhere, "write sslmode=require, or sslmode=verify-full with an sslrootcert"}},
-    Known{"sslidentity", {What::kElsewhere, "write sslcert and sslkey, each with a file in PEM"}},
+    // Rejected: Syzygy has its own flag, directive or command for these.
+    Known{"lock_timeout", {What::kElsewhere, "remove it and use --lock-timeout"}},
+    Known{"x-migrations-table", {What::kElsewhere, "remove it, as it only applies to golang-migrate's history table"}},
+    Known{"x-migrations-table-quoted",
+          {What::kElsewhere, "remove it, as it only applies to golang-migrate's history table"}},
+    Known{"sslaccept", {What::kElsewhere, "use sslmode=require, or sslmode=verify-full with sslrootcert"}},
+    Known{"sslidentity", {What::kElsewhere, "use sslcert and sslkey, each with a PEM file"}},
 
-    // About pools, prepared statements, and drivers.
+    // Ignored: options of pools, prepared statements and drivers.
     Known{"x-multi-statement", {}},
     Known{"x-multi-statement-max-size", {}},
     Known{"x-lock-strategy", {}},
@@ -115,14 +116,14 @@ constexpr std::array kKnown = {
     Known{"charset", {}},
 };
 
-std::string in_small_letters(std::string_view text) {
+std::string lower_case(std::string_view text) {
   std::string small(text);
   std::ranges::transform(small, small.begin(),
                          [](char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); });
   return small;
 }
 
-// How many letters must be put in, taken out or changed.
+// Levenshtein distance.
 std::size_t distance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), std::size_t{0});
@@ -140,14 +141,14 @@ std::size_t distance(std::string_view a, std::string_view b) {
 }  // namespace
 
 std::optional<Meaning> meaning_of(std::string_view parameter) {
-  const std::string name = in_small_letters(parameter);
+  const std::string name = lower_case(parameter);
   const auto* found = std::ranges::find(kKnown, std::string_view(name), &Known::parameter);
   if (found == kKnown.end()) return std::nullopt;
   return found->meaning;
 }
 
 std::string_view nearest(std::string_view name, const std::vector<std::string_view>& names) {
-  const std::string small = in_small_letters(name);
+  const std::string small = lower_case(name);
   std::string_view best;
   std::size_t least = std::min<std::size_t>(3, small.size() / 3 + 1);
   for (const std::string_view one : names) {

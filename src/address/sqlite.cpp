@@ -9,17 +9,16 @@ namespace syzygy::address {
 namespace {
 
 std::unexpected<Error> refuse(const std::string& why) {
-  return failure(
-      ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
-      "The address in --database cannot be read: " + why +
-          ". An SQLite database is given as sqlite:///path/to/file.db (three slashes: the path is absolute), "
-          "or sqlite:file.db for one in this directory.");
+  return failure(ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
+                 "Invalid URL in --database: " + why +
+                     ". The format is sqlite:///path/to/file.db for an absolute path (three slashes), or "
+                     "sqlite:file.db for a relative one.");
 }
 
-// Drivers' names for a pragma, and pragmas whose name is a parameter of its own.
+// Maps a driver's URL parameter to the pragma that it sets.
 struct Spelling {
   std::string_view parameter;
-  std::string_view pragma;  // "": it is about the driver, and means nothing here
+  std::string_view pragma;  // empty: a driver option, which is ignored
 };
 constexpr std::array kSpellings = {
     // go-sqlite3
@@ -50,7 +49,7 @@ constexpr std::array kSpellings = {
     Spelling{"cache_size", "cache_size"},
     Spelling{"auto_vacuum", "auto_vacuum"},
     Spelling{"temp_store", "temp_store"},
-    // How transactions begin and times are read, pools, threads; one process shares its cache with nobody.
+    // Ignored: transaction modes, time formats, pools, threads, and the shared cache, which one connection cannot use.
     Spelling{"cache", ""},
     Spelling{"psow", ""},
     Spelling{"_txlock", ""},
@@ -75,7 +74,7 @@ bool is_word(std::string_view text) {
 Result<void> take_pragma(std::string_view name, std::string_view value, Sqlite& address) {
   const bool known = std::ranges::find(kSpellings, name, &Spelling::pragma) != kSpellings.end() && !name.empty();
   if (!known || !is_word(value)) {
-    return refuse("a pragma in it is not known, or has no plain value; a migration itself can have it");
+    return refuse("a pragma is unsupported or its value is not a single word or number; set it in a migration instead");
   }
   address.pragmas.emplace_back(name, value);
   return {};
@@ -86,15 +85,16 @@ Result<void> take(const Parameter& parameter, Sqlite& address) {
   const std::string& value = parameter.value;
   if (!is_plain_name(name)) {
     return refuse(
-        "what stands behind its ? is no parameter. In the name of a file write file: in front, and %3F for ?");
+        "the text after ? is not a parameter. If the file name contains ?, use the file: scheme and write %3F for ?");
   }
-  if (!parameter.whole) return refuse("its parameter " + name + " has no value that can be read: " + name + "=VALUE");
+  if (!parameter.whole)
+    return refuse("parameter " + name + " has a missing or malformed value; write " + name + "=VALUE");
   if (name == "mode") {
     constexpr std::array<std::string_view, 3> kModes = {"rwc", "rw", "ro"};
     const auto* const mode = std::ranges::find(kModes, value);
     if (mode == kModes.end()) {
       return refuse("mode=" + std::string(is_word(value) ? value : "") +
-                    " has no file that could be migrated: write mode=rwc, mode=rw or mode=ro");
+                    " is not supported; use mode=rwc, mode=rw or mode=ro");
     }
     address.open = static_cast<Sqlite::Open>(mode - kModes.begin());
     return {};
@@ -107,8 +107,8 @@ Result<void> take(const Parameter& parameter, Sqlite& address) {
   }
   const auto* const known = std::ranges::find(kSpellings, std::string_view(name), &Spelling::parameter);
   if (known == kSpellings.end()) {
-    return refuse("its parameter " + name +
-                  " is not known here. Leave it out; known are mode, _journal_mode, _foreign_keys, _busy_timeout, "
+    return refuse("unknown parameter " + name +
+                  ". Remove it; the supported parameters include mode, _journal_mode, _foreign_keys, _busy_timeout, "
                   "_synchronous and _pragma");
   }
   return known->pragma.empty() ? Result<void>() : take_pragma(known->pragma, value, address);
@@ -130,9 +130,10 @@ Result<Sqlite> read_sqlite(std::string_view url) {
   if (path.starts_with("//")) path.remove_prefix(2);
   if (encoded && path.starts_with("localhost/")) path.remove_prefix(std::string_view("localhost").size());
   address.path = path;
-  if (encoded && !decode(path, address.path)) return refuse("a % in it has no two digits behind it; write %25");
+  if (encoded && !decode(path, address.path))
+    return refuse("a % is not followed by two hexadecimal digits; write %25 for %");
   if (path.empty() || path.ends_with('/') || path == ":memory:" || path.contains('\0')) {
-    return refuse("it names no file");
+    return refuse("it does not name a file");
   }
   for (const Parameter& parameter : parameters_of(query)) {
     if (auto taken = take(parameter, address); !taken) return std::unexpected(taken.error());

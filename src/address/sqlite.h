@@ -1,5 +1,5 @@
-// sqlite.h - the address of an SQLite database, as other tools and people write it: a path, and how it is to be opened.
-// Pure: no file is looked at.
+// sqlite.h - parses an SQLite URL, including the spellings of other tools, into a path and open options. Pure: it does
+// not access the file.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ struct Sqlite {
   // "sqlite:///app.db" is /app.db here, as in SQLite's own URIs and in most tools; in SQLAlchemy it is app.db.
   bool three_slashes = false;
   enum class Open { kCreate, kExisting, kReadOnly } open = Open::kCreate;  // ?mode=rwc, rw, ro
-  Pairs pragmas;  // of the session, "foreign_keys" and "on"; of names and values that hold no SQL
+  Pairs pragmas;  // for the session, such as {"foreign_keys", "on"}; validated, so safe to put into SQL
 };
 
 // sqlite:PATH, sqlite://PATH, file:PATH (percent-encoded), each with ?mode=, SQLite's own options and the pragmas that

@@ -1,8 +1,8 @@
-// encoding.h - a small, unambiguous byte encoding: integers as LEB128 varints, strings by length and bytes.
+// encoding.h - a small, unambiguous byte encoding: integers as LEB128 varints, strings as length and bytes.
 //
-// One value has one encoding: a Reader refuses a number that is written longer than needed.
-// Used by the plan's canonical form and by the record's codec. A Reader never reads past its end and never throws:
-// after the first malformed field `ok()` is false, and every later read gives an empty value.
+// Used by the plan's canonical form and by the record codec. Each value has exactly one encoding, so a Reader rejects
+// overlong numbers. A Reader never reads past its input and never throws: after the first malformed field, `ok()` is
+// false and every read returns an empty value.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +34,7 @@ class Reader {
   std::int64_t signed_number();
   bool boolean();
   std::string string();
-  // The length of a list that follows: refused when it exceeds `limit` or what could still fit in the bytes left.
+  // Reads the length of a list. Fails if it exceeds `limit` or the number of bytes left.
   std::uint64_t count(std::uint64_t limit);
   void fail() { ok_ = false; }
   [[nodiscard]] bool ok() const { return ok_; }

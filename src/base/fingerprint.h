@@ -1,7 +1,6 @@
-// fingerprint.h - 64 bits that stand for a name: the same in every program and on every machine, unlike std::hash.
+// fingerprint.h - a 64-bit hash of a name that, unlike std::hash, is the same in every program and on every machine.
 //
-// FNV-1a. Whoever chooses a name can choose its fingerprint too, so it decides nothing that one caller could do to
-// another.
+// FNV-1a. Collisions are easy to construct, so do not rely on it to isolate one caller from another.
 #pragma once
 
 #include <cstdint>

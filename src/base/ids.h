@@ -1,7 +1,7 @@
-// ids.h - every identity of the protocol as a type of its own, so that a plan cannot be passed as a party.
+// ids.h - a distinct type for each identifier of the protocol, so that a plan hash cannot be passed as a party name.
 //
-// The vocabulary is that of src/round/PROTOCOL.md. An Id is an immutable string that compares and hashes; a Number is a
-// counter that only rises. Neither validates: names that come from outside pass through name.h first.
+// The terms are defined in src/round/PROTOCOL.md. An Id is a comparable, hashable string; a Number is a monotonic
+// counter. Neither validates its value: check external names with name.h first.
 #pragma once
 
 #include <compare>
@@ -32,17 +32,17 @@ struct Number {
   friend constexpr auto operator<=>(Number, Number) = default;
 };
 
-using TargetName = Id<struct TargetTag>;          // one application's schema in one database, as the clusters call it
-using PartyName = Id<struct PartyTag>;            // one cluster, by a stable name; never a pod's or a host's
-using IncarnationId = Id<struct IncarnationTag>;  // one process that joined for a party: random, kept over its retries
+using TargetName = Id<struct TargetTag>;          // one application's schema in one database
+using PartyName = Id<struct PartyTag>;            // a cluster's stable name; never a pod or host name
+using IncarnationId = Id<struct IncarnationTag>;  // one process of a party; random, stable across its retries
 using RoundId = Id<struct RoundTag>;              // a round's UUID
 using StepId = Id<struct StepTag>;                // one migration: "0004" or "0004_add_email"
 using PlanHash = Id<struct PlanHashTag>;          // SHA-256 of the canonical plan: 64 lower-case hexadecimal digits
 using ReleaseName = Id<struct ReleaseTag>;        // a release of the target's application
 
-using Token = Number<struct TokenTag>;  // fencing token of a target: only rises, outlives every round; 0 is "none"
-using Revision = Number<struct RevisionTag>;      // of a target (or a barrier): rises by one with every event
-using Generation = Number<struct GenerationTag>;  // of the rounds of a target (or of a barrier)
+using Token = Number<struct TokenTag>;            // a target's fencing token; increases across rounds; 0 is "none"
+using Revision = Number<struct RevisionTag>;      // of a target or barrier; incremented by every event
+using Generation = Number<struct GenerationTag>;  // numbers the rounds of a target or barrier
 
 }  // namespace syzygy
 

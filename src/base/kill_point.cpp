@@ -40,7 +40,7 @@ void kill_point(const char* name) {
     return;
   }
   ::kill(::getpid(), SIGKILL);
-  for (;;) ::pause();  // the signal is on its way; nothing more may happen here
+  for (;;) ::pause();  // do nothing more until the signal arrives
 }
 
 }  // namespace syzygy

@@ -1,11 +1,10 @@
-// kill_point.h - named moments at which a test may kill this very process, by a real SIGKILL. Nothing at all in a
-// release.
+// kill_point.h - named points at which a test can make this process kill itself with SIGKILL. Compiled out unless
+// SYZYGY_KILL_POINTS is defined.
 //
-// A test sets SYZYGY_KILL_AT=name (the first time the point is passed) or name:n (the n-th time). The point writes its
-// name to the file named by SYZYGY_KILL_LOG, if set, and then the process is gone; with SYZYGY_KILL_WITH=STOP it stands
-// still there until it is told to go on (SIGCONT). With SYZYGY_KILL_ONCE=file only the
-// first of several processes that share the file dies: whoever creates it. Only builds with SYZYGY_KILL_POINTS know any
-// of it.
+//   SYZYGY_KILL_AT=name[:n]  trigger on the first (or n-th) pass of the point
+//   SYZYGY_KILL_LOG=file     append the point's name to the file first
+//   SYZYGY_KILL_WITH=STOP    stop until SIGCONT instead of dying
+//   SYZYGY_KILL_ONCE=file    of the processes that share the file, trigger only in the one that creates it
 #pragma once
 
 #ifdef SYZYGY_KILL_POINTS

@@ -28,7 +28,7 @@ bool is_control(std::uint32_t point) {
   return point < 0x20 || (point >= 0x7F && point < 0xA0) || point == 0x2028 || point == 0x2029;
 }
 
-// Marks, embeddings, overrides and isolates of writing direction: they show text in another order than it has.
+// Bidirectional marks, embeddings, overrides and isolates, which change the order in which text is displayed.
 bool reorders(std::uint32_t point) {
   return point == 0x200E || point == 0x200F || (point >= 0x202A && point <= 0x202E) ||
          (point >= 0x2066 && point <= 0x2069);
@@ -45,7 +45,7 @@ void append_escaped(std::string& out, char c) {
 bool is_utf8(std::string_view bytes) {
   std::uint32_t point = 0;
   while (!bytes.empty()) {
-    // Nearly all of nearly every text is ASCII: eight of it at a time.
+    // Fast path: skip ASCII eight bytes at a time.
     std::uint64_t eight = 0;
     while (bytes.size() >= sizeof eight) {
       std::memcpy(&eight, bytes.data(), sizeof eight);

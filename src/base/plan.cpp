@@ -12,7 +12,7 @@ namespace syzygy {
 std::string canonical(const Plan& plan) {
   Writer out;
   out.string("syzygy.plan");
-  out.number(1);  // version of this encoding: a change of anything below needs the next number and new golden vectors
+  out.number(1);  // encoding version: any change below needs a new version and new golden vectors
   out.string(plan.target.value);
   out.number(static_cast<std::uint64_t>(plan.stage));
   out.boolean(plan.opaque);
@@ -66,19 +66,19 @@ Result<void> check_plan(const Plan& plan) {
   const auto refuse = [](std::string why) {
     return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID", std::move(why));
   };
-  if (plan.steps.empty()) return refuse("the plan has no steps; a caller with nothing pending sends no plan");
+  if (plan.steps.empty()) return refuse("the plan has no steps; omit the plan if nothing is pending");
   if (plan.steps.size() > kPlanStepsMax) {
     return refuse("the plan has " + std::to_string(plan.steps.size()) + " steps; the limit is " +
-                  std::to_string(kPlanStepsMax) + ", apply it in parts with --to");
+                  std::to_string(kPlanStepsMax) + ". Apply it in parts with --to");
   }
   if (plan.opaque && (plan.steps.size() != 1 || plan.steps.front().atomic)) {
-    return refuse("an opaque plan has exactly one step, which is not atomic");
+    return refuse("an opaque plan must have exactly one step, and that step must not be atomic");
   }
   std::set<std::pair<StepId, Direction>> seen;
   for (const Step& step : plan.steps) {
     if (auto named = check_name("step", step.id.value); !named) return std::unexpected(named.error());
     if (!seen.emplace(step.id, step.direction).second) {
-      return refuse("the plan names the step " + printable(step.id.value) + " twice");
+      return refuse("the plan contains step " + printable(step.id.value) + " twice");
     }
     const bool hex =
         step.content.size() == 64 && step.content.find_first_not_of("0123456789abcdef") == std::string::npos;
@@ -87,7 +87,7 @@ Result<void> check_plan(const Plan& plan) {
                     " is not a SHA-256 in 64 lower-case hexadecimal digits");
     }
     if (plan.opaque && (step.content.empty() || step.content.size() > kNameBytesMax || !is_utf8(step.content))) {
-      return refuse("the plan hash of an opaque plan is 1 to 200 bytes of UTF-8");
+      return refuse("the plan hash of an opaque plan must be 1 to 200 bytes of UTF-8");
     }
     if ((plan.stage == PlanStage::kPreDeploy && step.stage != Stage::kPreDeploy) ||
         (plan.stage == PlanStage::kPostDeploy && step.stage != Stage::kPostDeploy)) {

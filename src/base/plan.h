@@ -1,9 +1,7 @@
-// plan.h - what one invocation would apply now, and its hash: values that clients, daemon and tests must agree on to
-// the byte.
+// plan.h - the steps that one invocation would apply now, and their hash. Clients and daemon must agree on it exactly.
 //
-// The hash is SHA-256 over a versioned canonical encoding (plan.cpp, golden vectors in tests/base). The daemon computes
-// it again from the plan that a join carries. Everything here is plain data; nothing validates beyond what check_plan()
-// says.
+// The hash is SHA-256 over a versioned canonical encoding (plan.cpp; golden vectors in tests/base). The daemon
+// recomputes it from the plan in each join. The types are plain data; only check_plan() validates.
 #pragma once
 
 #include <cstddef>
@@ -19,12 +17,12 @@
 namespace syzygy {
 
 enum class Direction : std::uint8_t { kUp = 0, kDown = 1 };
-// kUnknown: nobody has said it, and the statements do not tell. Only in a plan of both stages, where it decides
-// nothing.
+// kUnknown: the stage is not declared and cannot be inferred. Allowed only in a PlanStage::kAll plan, where it has no
+// effect.
 enum class Stage : std::uint8_t { kPreDeploy = 0, kPostDeploy = 1, kUnknown = 2 };
 enum class PlanStage : std::uint8_t { kPreDeploy = 0, kPostDeploy = 1, kAll = 2 };
 
-// What becomes of an opaque plan whose applier was lost (protocol: "Applier lost"). Part of the plan hash.
+// What to do with an opaque plan whose applier is lost (PROTOCOL.md, "Applier lost"). Part of the plan hash.
 enum class OnApplierLost : std::uint8_t { kStop = 0, kRetry = 1 };
 
 // One migration in one direction. `content` is the hexadecimal SHA-256 over that direction's text without BOM and CR.
@@ -39,8 +37,8 @@ struct Step {
   friend bool operator==(const Step&, const Step&) = default;
 };
 
-// The ordered pending steps. An opaque plan has one step, whose content and pending state cannot be checked; its id and
-// content are what the caller gave as --plan-hash, and it is never atomic.
+// The pending steps, in order. An opaque plan has one non-atomic step, whose content and pending state cannot be
+// checked; its id and content are the value of --plan-hash.
 struct Plan {
   TargetName target;
   PlanStage stage = PlanStage::kAll;
@@ -56,18 +54,18 @@ inline constexpr std::size_t kPlanStepsMax = 10'000;
 std::string canonical(const Plan& plan);
 PlanHash plan_hash(const Plan& plan);
 
-// The opaque plan for `exec --plan-hash`: `given` is any non-empty text up to 200 bytes that names what would be run.
+// The opaque plan for `exec --plan-hash`. `given` is any text of 1 to 200 bytes that identifies the work.
 Plan opaque_plan(TargetName target, PlanStage stage, std::string given, OnApplierLost on_applier_lost);
 
-// Where `tail` begins in `whole` if its steps are a proper suffix (same target, stage, policy, kind; shorter; not
-// empty).
+// The index at which `tail` starts in `whole`, if its steps are a non-empty proper suffix. Target, stage and policy
+// must match, and neither plan may be opaque.
 std::optional<std::size_t> proper_suffix_at(const Plan& whole, const Plan& tail);
 
 bool shares_a_step(const Plan& a, const Plan& b);
 
-// Refuses a plan without steps, with more than kPlanStepsMax, with a step twice (same id and direction), with an empty
-// or overlong step id, with content that is not a hexadecimal SHA-256 (non-opaque), or an opaque one that has not
-// exactly one, non-atomic step. Errors: kInvalidArgument, reason PLAN_INVALID.
+// Rejects a plan with no steps or more than kPlanStepsMax, a duplicate step (same id and direction), an empty or
+// overlong step id, or content that is not a hexadecimal SHA-256. An opaque plan may have other content, but must have
+// exactly one, non-atomic step. Errors: kInvalidArgument, reason PLAN_INVALID (NAME_INVALID for a step id).
 Result<void> check_plan(const Plan& plan);
 
 std::string_view to_string(Direction direction);  // "up", "down"

@@ -1,6 +1,6 @@
-// planted.h - what the tables of deliberate bugs (round/planted.h, engine/planted.h) have in common: an enum of a
-// table's names, and which of them is chosen. Only builds with SYZYGY_PLANTED_BUGS can choose one; everywhere else the
-// choice is a constant, and a site costs nothing.
+// planted.h - the mechanism shared by the tables of planted bugs (mutants) in round/planted.h and engine/planted.h: an
+// enum of a table's names, and a variable that selects one. Without SYZYGY_PLANTED_BUGS the selection is a constant, so
+// the sites cost nothing.
 #pragma once
 
 #ifdef SYZYGY_PLANTED_BUGS
@@ -11,7 +11,7 @@
 
 #define SYZYGY_PLANTED_NAME(name, guard, how) name,
 
-// For a table X(name, guard, how): enum class Planted and planted_now, in the namespace where it stands.
+// For a table X(name, guard, how), defines enum class Planted and planted_now in the current namespace.
 #define SYZYGY_PLANTED_CHOICE(TABLE)                        \
   enum class Planted { kNone, TABLE(SYZYGY_PLANTED_NAME) }; \
   SYZYGY_PLANTED_VARIABLE Planted planted_now = Planted::kNone;

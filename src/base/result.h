@@ -1,8 +1,8 @@
-// result.h - expected outcomes are values. Result<T> holds a T or an Error.
+// result.h - expected failures are values: Result<T> holds a T or an Error.
 //
-// An Error says what happened, to what, and what to do next, in `message`; `reason` is the same for machines:
-// UPPER_SNAKE_CASE, stable, listed in the API's documentation; `metadata` carries the things it names. The codes are
-// the canonical ones of gRPC.
+// `message` says what happened, to which object, and what to do next. `reason` is for programs: UPPER_SNAKE_CASE,
+// stable, and listed in the API documentation. `metadata` holds the objects that the message names. The codes are
+// gRPC's canonical status codes.
 #pragma once
 
 #include <expected>
@@ -35,9 +35,9 @@ enum class ErrorCode {
 struct Error {
   ErrorCode code = ErrorCode::kInternal;
   std::string reason;   // e.g. "QUORUM_MISMATCH"
-  std::string message;  // one or two sentences for a person
+  std::string message;  // one or two human-readable sentences
   std::map<std::string, std::string> metadata;
-  std::optional<Duration> retry_after;  // set where trying again can help
+  std::optional<Duration> retry_after;  // set if a retry can succeed
 
   friend bool operator==(const Error&, const Error&) = default;
 };

@@ -10,12 +10,12 @@
 namespace syzygy {
 namespace {
 
-// OpenSSL fails here only when it is broken or out of memory; a plan without a hash must not go on.
+// OpenSSL fails here only if it is broken or out of memory, and continuing without a hash is unsafe.
 void must(int done) {
   if (done != 1) std::abort();
 }
 
-// Found once: looking it up by its name takes as long as hashing a line.
+// Cached: the lookup by name costs as much as hashing a line.
 const EVP_MD* sha256() {
   static const EVP_MD* const kFound = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   return kFound != nullptr ? kFound : EVP_sha256();

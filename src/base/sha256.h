@@ -1,4 +1,4 @@
-// sha256.h - SHA-256 (FIPS 180-4) by OpenSSL, so that nobody else meets its API.
+// sha256.h - SHA-256 (FIPS 180-4). Hides OpenSSL's API from the rest of the code.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,7 @@ namespace syzygy {
 // 64 lower-case hexadecimal digits. Any bytes, any length.
 std::string sha256_hex(std::string_view bytes);
 
-// The same over bytes that come in pieces; digest() may be asked at any point, and more may follow.
+// Incremental SHA-256. digest() may be called at any time, and add() may follow it.
 class Sha256 {
  public:
   Sha256();

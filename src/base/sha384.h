@@ -1,4 +1,4 @@
-// sha384.h - SHA-384 (FIPS 180-4) by OpenSSL, for the histories of tools that write it.
+// sha384.h - SHA-384 (FIPS 180-4), for the checksums in other tools' history tables.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// shell.h - words as one types them into a shell, for commands that a message advises.
+// shell.h - shell quoting for the commands that messages suggest.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 
 namespace syzygy {
 
-// `word` as one word of a POSIX shell: quoted where it has to be. A NUL cannot be typed, and is left out.
+// Quotes `word` for a POSIX shell if necessary. NUL bytes cannot be quoted and are dropped.
 inline std::string for_shell(std::string_view word) {
   const auto plain = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||

@@ -14,7 +14,7 @@ bool is_control(std::string_view character) {
   return character == "\u2028" || character == "\u2029";
 }
 
-// Without a way out of the loop, which is done for many bytes at once.
+// No early exit, so that the compiler can vectorise the loop.
 bool has_any(std::string_view text, auto is_strange) {
   unsigned char strange = 0;
   for (const char c : text) strange |= static_cast<unsigned char>(is_strange(c));
@@ -24,7 +24,7 @@ bool has_any(std::string_view text, auto is_strange) {
 }  // namespace
 
 std::string shown(std::string_view text) {
-  // Nearly always there is nothing to do.
+  // Fast path: printable ASCII.
   if (!has_any(text, [](char c) { return c < 0x20 || c >= 0x7F; })) return std::string(text);
   std::string out;
   out.reserve(text.size());

@@ -1,6 +1,6 @@
-// shown.h - what others wrote (a name in a file, a parser's words), made fit to stand in a line of ours.
+// shown.h - sanitises external text, such as a name in a file or a parser's error, for use in messages.
 //
-// Unlike printable() (name.h), which is for bytes that may be anything, this leaves every letter as it is.
+// Unlike printable() (name.h), which is for arbitrary bytes, these functions keep non-ASCII letters.
 #pragma once
 
 #include <string>
@@ -8,11 +8,11 @@
 
 namespace syzygy {
 
-// `text` on one line of valid UTF-8: each control character (C0, DEL, C1, the separators U+2028/9) is a space, each
-// byte that is no UTF-8 a question mark.
+// Returns one line of valid UTF-8: control characters (C0, DEL, C1, U+2028/9) become spaces, and invalid bytes become
+// question marks.
 std::string shown(std::string_view text);
 
-// The same of each line: line breaks and tabs stay. For what may have several lines, and for a text on a terminal.
+// Like shown(), but keeps line breaks and tabs. For multi-line text and terminal output.
 std::string shown_lines(std::string_view text);
 
 }  // namespace syzygy

@@ -10,7 +10,7 @@ namespace syzygy {
 void hold_standard_streams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(stream, F_GETFD) != -1) continue;
-    // The lowest free number is this one. A child inherits it, as it would inherit that it is closed.
+    // open() returns the lowest free descriptor, which is this one. Children inherit it, as they would a closed one.
     static_cast<void>(::open("/dev/null", stream == STDIN_FILENO ? O_WRONLY : O_RDONLY));
   }
 }

@@ -1,7 +1,7 @@
 // time.h - instants and durations, in whole milliseconds.
 //
-// An Instant is a point on the *store's* clock, milliseconds since 1970-01-01T00:00:00Z. Nothing in base or round reads
-// a clock: time is an argument. Durations that cross the network are always durations, never instants.
+// An Instant is a point on the *store's* clock, in milliseconds since 1970-01-01T00:00:00Z. Nothing in base or round
+// reads a clock: time is passed in. Time limits cross the network as durations, never as instants.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// version.h - the version of this build, as CMakeLists.txt has it.
+// version.h - the version of this build, from CMakeLists.txt.
 #pragma once
 
 #include <string_view>

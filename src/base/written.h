@@ -1,6 +1,6 @@
-// written.h - what a person meant by the bytes of a small file: a token, a password, a list.
+// written.h - decodes a small hand-edited text file, such as a token, a password or a list.
 //
-// Editors put a byte-order mark in front, end lines with CR LF, or save UTF-16; `echo` adds a line break. Pure.
+// Editors may add a byte-order mark, end lines with CR LF, or save as UTF-16; `echo` adds a line break. Pure.
 #pragma once
 
 #include <expected>
@@ -9,12 +9,12 @@
 
 namespace syzygy {
 
-// Without the mark, and with LF at the ends of its lines. The error is the rest of a sentence about the file.
+// Removes a UTF-8 byte-order mark and converts CR LF to LF. The error is a predicate, to follow the file's name.
 inline std::expected<std::string, std::string> as_written(std::string_view bytes) {
   if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
-    return std::unexpected("is UTF-16, as some editors of Windows save it; save it as UTF-8");
+    return std::unexpected("is UTF-16; save it as UTF-8");
   }
-  if (bytes.contains('\0')) return std::unexpected("holds NUL bytes: it is no text");
+  if (bytes.contains('\0')) return std::unexpected("contains NUL bytes; save it as UTF-8 text");
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
   std::string text;
   text.reserve(bytes.size());
@@ -24,7 +24,7 @@ inline std::expected<std::string, std::string> as_written(std::string_view bytes
   return text;
 }
 
-// Its one line, whatever blanks and empty lines stand around it.
+// Strips surrounding blanks and empty lines.
 inline std::string_view only_line(std::string_view text) {
   const auto begin = text.find_first_not_of(" \t\n");
   if (begin == std::string_view::npos) return {};

@@ -104,14 +104,13 @@ TEST(PostgresAddress, ParametersOfOtherToolsMeanWhatTheyMeanThere) {
 }
 
 TEST(PostgresAddress, WhatIsNotKnownIsNamedWithWhatToWriteInstead) {
-  EXPECT_TRUE(
-      refused("postgresql://h/d?sslmod=require").contains("sslmod is not known; write sslmode, if that is meant"));
+  EXPECT_TRUE(refused("postgresql://h/d?sslmod=require").contains("unknown parameter sslmod; use sslmode"));
   EXPECT_TRUE(refused("postgresql://h/d?enable_x=on").contains("options=-c%20enable_x%3DVALUE"));
   EXPECT_TRUE(refused("postgresql://h/d?x-migrations-table=t").contains("x-migrations-table"));
   EXPECT_TRUE(refused("postgresql://h/d?lock_timeout=5").contains("--lock-timeout"));
   EXPECT_TRUE(refused("postgresql://h/d\n?sslmode=require").contains("line break"));
   const Asks store{.flag = "--store", .reason = "R", .own = {"schema"}, .schema_is = "schema=NAME"};
-  EXPECT_TRUE(read_postgres("postgresql://h/d?search_path=a", store).error().message.contains("write schema=NAME"));
+  EXPECT_TRUE(read_postgres("postgresql://h/d?search_path=a", store).error().message.contains("use schema=NAME"));
   EXPECT_EQ(value_of(read_postgres("postgresql://h/d?schema=a", store)->own, "schema"), "a");
 }
 
