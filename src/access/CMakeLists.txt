@@ -1,3 +1,3 @@
-# Who may do what, and who did. Below everything that listens: names, roles, patterns, hashes.
+# Roles, identities, token files and the audit log's hash chain. Independent of the transports.
 syzygy_library(syzygy_access credentials.cpp deed.cpp identity.cpp)
 target_link_libraries(syzygy_access PUBLIC syzygy_base PRIVATE OpenSSL::Crypto)

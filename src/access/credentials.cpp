@@ -79,18 +79,21 @@ Result<Entry> read_entry(std::string_view line) {
   line.remove_prefix(std::min(line.size(), line.find_first_not_of(kBlanks)));
   line = line.substr(0, line.find_last_not_of(kBlanks) + 1);
   Identity identity;
-  if (auto ok = check_name("identity", name); !ok) return wrong("has no name to begin with");
+  if (auto ok = check_name("identity", name); !ok) return wrong("does not start with a valid identity name");
   identity.name = name;
   const auto known = std::ranges::find(kRoles, role);
-  if (known == kRoles.end()) return wrong("has no role as its second word: viewer, party, operator or admin");
+  if (known == kRoles.end())
+    return wrong("has no valid role in its second field; use viewer, party, operator or admin");
   identity.role = static_cast<Role>(known - kRoles.begin());
   for (std::string_view rest = targets; !rest.empty();) {
     const std::string_view pattern = rest.substr(0, rest.find(','));
     rest.remove_prefix(std::min(rest.size(), pattern.size() + 1));
     if (!pattern.empty() && is_utf8(pattern)) identity.targets.emplace_back(pattern);
   }
-  if (identity.targets.empty()) return wrong("has no targets as its third word: orders-*,billing, or * for all");
-  if (!is_proof(line)) return wrong("does not end with sha256:HASH or cert:NAME; syzygyd token add makes such a line");
+  if (identity.targets.empty())
+    return wrong("has no targets in its third field; use a list such as orders-*,billing, or * for all");
+  if (!is_proof(line))
+    return wrong("does not end with sha256:HASH or cert:NAME; create entries with syzygyd token add");
   return Entry{std::make_shared<const Identity>(std::move(identity)), std::string(line)};
 }
 
@@ -106,7 +109,7 @@ Result<TokenFile> read_token_file(std::string_view text) {
     file.credentials.emplace_back(only);
     return file;
   }
-  std::map<std::string, std::size_t> tokens;  // of each name; of the old kind: ""
+  std::map<std::string, std::size_t> tokens;  // count per name; "" counts unnamed tokens
   std::vector<std::string> unnamed;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view whole = text.substr(0, text.find('\n'));
@@ -139,8 +142,8 @@ Result<TokenFile> read_token_file(std::string_view text) {
       }
     }
     if (++tokens[name] > kTokensOfOneName) {
-      return wrong(where + "is the third token " + (name.empty() ? "without a name" : "of " + printable(name)) +
-                   "; two may be valid while one replaces the other");
+      return wrong(where + "is the third token " + (name.empty() ? "without a name" : "for " + printable(name)) +
+                   "; at most two are allowed, for rotation. Remove one");
     }
   }
   if (unnamed.size() < file.credentials.size())
@@ -152,7 +155,8 @@ std::string proof_of(std::string_view token) { return "sha256:" + sha256_hex(tok
 
 std::string make_token() {
   std::array<unsigned char, 32> bytes{};
-  if (::getentropy(bytes.data(), bytes.size()) != 0) std::abort();  // never for so few bytes; nothing may be guessed
+  // cannot fail for 32 bytes; never issue a guessable token
+  if (::getentropy(bytes.data(), bytes.size()) != 0) std::abort();
   std::string text;
   for (const unsigned char byte : bytes) {
     text.push_back("0123456789abcdef"[byte >> 4]);

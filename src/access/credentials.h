@@ -1,10 +1,10 @@
-// credentials.h - the lines of a token file that say who somebody is, and what proves it.
+// credentials.h - parses the daemon's token file. Each entry gives an identity and its credential:
 //
-//   eu-west   party     orders-*,billing   sha256:9f86d0...       the hash of a token, which itself stands nowhere
-//   eu-west   party     orders-*,billing   cert:eu-west.example   a client certificate: its subject's CN, or one of its
+//   eu-west   party     orders-*,billing   sha256:9f86d0...       the hash of a token; the token is not stored
+//   eu-west   party     orders-*,billing   cert:eu-west.example   a client certificate's subject CN, or one of its
 //                                                                 alternative names (DNS, URI, e-mail)
 //
-// A token is 256 random bits, so its plain hash tells nobody anything. Pure, but for make_token().
+// A token is 256 random bits, so its hash needs no salt. Pure, except for make_token().
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 
 namespace syzygy::access {
 
-inline constexpr std::size_t kTokensOfOneName = 2;  // or without one: the second replaces the first
+inline constexpr std::size_t kTokensOfOneName = 2;  // per name, and unnamed; two allow rotation
 
 struct Entry {
   IdentityPtr identity;
@@ -25,9 +25,9 @@ struct Entry {
   [[nodiscard]] bool by_certificate() const { return proof.starts_with("cert:"); }
 };
 
-// A line of the form above; a plain token holds no blank.
+// Whether the line is meant as an entry. Entries contain blanks; plain tokens do not.
 bool is_entry(std::string_view line);
-// The error's message is the rest of a sentence about the line, and never holds what stands as its proof.
+// The error message is a predicate, to follow "line N". It never quotes the credential.
 Result<Entry> read_entry(std::string_view line);
 std::string to_line(const Entry& entry);
 

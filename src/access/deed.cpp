@@ -40,7 +40,7 @@ Result<Deed> decode_deed(std::string_view bytes) {
   deed.answers = in.number();
   if (known && in.ok() && in.at_end()) return deed;
   return failure(ErrorCode::kDataLoss, "AUDIT_DAMAGED",
-                 "An entry of the audit log is damaged, or of a newer syzygyd: it cannot be read.");
+                 "Cannot read an audit log entry: it is damaged, or was written by a newer syzygyd.");
 }
 
 std::string hash_of(const Deed& deed) { return sha256_hex(encode(deed)); }
@@ -49,9 +49,9 @@ std::string ChainCheck::next(const Deed& deed) {
   const std::string name = "entry " + std::to_string(deed.sequence);
   std::string wrong;
   if (count_ > 0 && deed.sequence != last_ + 1) {
-    wrong = name + " comes after entry " + std::to_string(last_) + ": what stood between them is missing";
+    wrong = name + " follows entry " + std::to_string(last_) + ": the entries between them are missing";
   } else if (count_ > 0 && deed.before != hash_) {
-    wrong = name + " does not follow from entry " + std::to_string(last_) + ": one of the two was changed";
+    wrong = name + " does not match the hash of entry " + std::to_string(last_) + ": one of the two was changed";
   }
   if (count_++ == 0) first_ = deed.sequence;
   last_ = deed.sequence;
@@ -61,13 +61,13 @@ std::string ChainCheck::next(const Deed& deed) {
 
 std::string ChainCheck::end(std::uint64_t last, const std::string& hash) const {
   if (last_ != last) {
-    return "the log names entry " + std::to_string(last) + " as its newest, and ends with entry " +
-           std::to_string(last_) + ": its end is missing";
+    return "the log records entry " + std::to_string(last) + " as its newest but ends with entry " +
+           std::to_string(last_) + ": the newest entries are missing";
   }
   if (count_ > 0 && hash_ != hash) return "entry " + std::to_string(last_) + ", the newest, was changed";
   if (first_ > 1 && count_ < kDeedsKept) {
-    return "it begins with entry " + std::to_string(first_) + ", and holds fewer than the " +
-           std::to_string(kDeedsKept) + " that are kept: its beginning is missing";
+    return "the log starts at entry " + std::to_string(first_) + " but has fewer than the " +
+           std::to_string(kDeedsKept) + " entries that are retained: the oldest entries are missing";
   }
   return {};
 }

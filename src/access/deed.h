@@ -1,8 +1,9 @@
-// deed.h - one entry of the audit log, and the chain that shows a gap or a change: each names the hash of the one
-// before.
+// deed.h - an entry of the audit log. Each entry holds the hash of the previous one, so gaps and changes are
+// detectable.
 //
-// An operator's command leaves two: what was asked, durable before it is done, and what came of it (`answers` names the
-// first). One without an answer was cut off: the target's history tells. Pure.
+// An operator command writes two entries: the request, which is durable before the command runs, and the result, whose
+// `answers` refers to the request. A request without a result was interrupted; the target's history shows whether it
+// took effect. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +16,18 @@
 namespace syzygy::access {
 
 struct Deed {
-  std::uint64_t sequence = 0;  // from 1 on, without gaps
-  std::string before;          // hash_of() the one before; of the first: empty
+  std::uint64_t sequence = 0;  // starts at 1, without gaps
+  std::string before;          // hash_of() the previous entry; empty in the first
   Instant at;                  // the store's time
   std::string what;            // "sever", "resolve", "set-target", "gate", "leave", "break-glass"; "done", "refused"
-  std::string identity;        // authenticated; empty: the token has no name, or there is none
-  std::string address;         // where the call came from
-  std::string actor;           // as given (--actor)
+  std::string identity;        // authenticated name; empty for an unnamed token or no token
+  std::string address;         // the caller's network address
+  std::string actor;           // --actor; not verified
   std::string target;
-  std::string reason;          // as given; of "refused": why
-  std::string detail;          // of what: a round, a party, a process
-  std::uint64_t revision = 0;  // of the target, once it was done
-  std::uint64_t answers = 0;   // of "done", "refused": the entry that asked
+  std::string reason;          // the caller's reason; for "refused", the error message
+  std::string detail;          // the object: a round, party or process
+  std::uint64_t revision = 0;  // the target's revision after the command
+  std::uint64_t answers = 0;   // for "done" and "refused": the sequence of the request
 
   friend bool operator==(const Deed&, const Deed&) = default;
 };
@@ -37,12 +38,12 @@ std::string encode(const Deed& deed);
 Result<Deed> decode_deed(std::string_view bytes);
 std::string hash_of(const Deed& deed);  // SHA-256 of encode(), hexadecimal
 
-// Holds a chain that is given one by one, from the oldest, against itself.
+// Verifies the hash chain. Pass the entries in order, oldest first.
 class ChainCheck {
  public:
-  // Empty: it fits. Else what is wrong, naming the entry.
+  // Returns a description of the problem, which names the entry; empty if the entry is valid.
   std::string next(const Deed& deed);
-  // `last` as the log itself names its newest entry.
+  // Checks both ends of the chain, given the sequence and hash that the log records for its newest entry.
   [[nodiscard]] std::string end(std::uint64_t last, const std::string& hash) const;
 
   [[nodiscard]] std::uint64_t count() const { return count_; }

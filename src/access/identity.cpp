@@ -16,7 +16,7 @@ std::string introduced(const Identity& identity) {
 }  // namespace
 
 bool matches(std::string_view pattern, std::string_view text) {
-  // The last "*" takes one byte more each time that what follows it does not fit.
+  // On a mismatch, backtrack: the last "*" consumes one more byte.
   std::size_t p = 0, t = 0, star = std::string_view::npos, taken = 0;
   while (t < text.size()) {
     if (p < pattern.size() && pattern[p] == '*') {
@@ -52,15 +52,15 @@ Result<void> allow(const Identity& identity, Call call, std::string_view target)
       {"identity", identity.name}, {"role", std::string(to_string(identity.role))}, {"needs", needed}};
   if (identity.role < rule.role) {
     return failure(ErrorCode::kPermissionDenied, "ROLE_MISSING",
-                   introduced(identity) + " may not " + std::string(rule.does) + ": that takes the role " + needed +
-                       ". Use the token of one who has it, or have the role changed in the daemon's token file.",
+                   introduced(identity) + " may not " + std::string(rule.does) + ": this requires the role " + needed +
+                       ". Use a token with that role, or change the role in the daemon's token file.",
                    about);
   }
   if (!target.empty() && !identity.sees(target)) {
     return failure(ErrorCode::kPermissionDenied, "TARGET_FOREIGN",
-                   introduced(identity) + " may not " + std::string(rule.does) + " where the name is " +
-                       legible(target.substr(0, kNameBytesMax)) + ": that takes the role " + needed +
-                       " for this name. Its targets stand in the daemon's token file.",
+                   introduced(identity) + " may not " + std::string(rule.does) + ": it has no access to " +
+                       legible(target.substr(0, kNameBytesMax)) + ". Use a token with the role " + needed +
+                       " for that name, or add the name to this identity's targets in the daemon's token file.",
                    about);
   }
   return {};

@@ -1,4 +1,4 @@
-// identity.h - who calls, and what that one may do. Pure; immutable once made, so any thread.
+// identity.h - an authenticated caller and its permissions. Pure; immutable after construction, so any thread.
 #pragma once
 
 #include <memory>
@@ -14,25 +14,24 @@ namespace syzygy::access {
 struct Identity {
   std::string name;
   Role role = Role::kViewer;
-  std::vector<std::string> targets;  // patterns, for barriers too: "*" stands for any text
+  std::vector<std::string> targets;  // name patterns for targets and barriers; see matches()
 
-  // Whether a target, or a barrier, of this name is any of its business.
+  // Whether the identity has access to the target or barrier with this name.
   [[nodiscard]] bool sees(std::string_view target) const;
-  // "orders-*,billing", as a token file has them.
+  // "orders-*,billing", as in a token file.
   [[nodiscard]] std::string listed_targets() const;
 
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-// Null: everything is allowed. Who holds the token of the old kind is nobody in particular, and so is everybody where a
-// daemon asks for none.
+// Null means an anonymous caller with full access: it has an unnamed token, or the daemon requires no authentication.
 using IdentityPtr = std::shared_ptr<const Identity>;
 
-// "*" stands for any text, also for none.
+// "*" matches any text, including the empty string.
 bool matches(std::string_view pattern, std::string_view text);
 
-// `target` empty: the call names none. Errors: kPermissionDenied ROLE_MISSING, TARGET_FOREIGN; the message says who it
-// is, what that one may, and which role may.
+// Authorises a call. `target` is empty if the call has none. Errors: kPermissionDenied ROLE_MISSING, TARGET_FOREIGN;
+// the message gives the identity, its role and targets, and the required role.
 Result<void> allow(const Identity& identity, Call call, std::string_view target);
 
 }  // namespace syzygy::access

@@ -1,6 +1,6 @@
-// role.h - which call needs which role: the one table, for both ports.
+// role.h - the role that each call requires, for both gRPC and HTTP.
 //
-// A role may what those before it may. Pure.
+// Each role includes the permissions of the roles before it. Pure.
 #pragma once
 
 #include <array>
@@ -21,23 +21,23 @@ enum class Call : std::uint8_t {
   kSetGate,
   kTakeOut,
   kReadAudit,
-  kOther,  // what this table does not know yet
+  kOther,  // any call that is not listed
 };
 
 struct Rule {
   Call call;
   Role role;
-  std::string_view does;  // "may not ..."
+  std::string_view does;  // completes "may not ..."
 };
 
 inline constexpr std::array kRules = {
-    Rule{Call::kRead, Role::kViewer, "look at targets"},
+    Rule{Call::kRead, Role::kViewer, "view targets"},
     Rule{Call::kTakePart, Role::kParty, "take part in rounds and barriers"},
-    Rule{Call::kSever, Role::kOperator, "sever"},
+    Rule{Call::kSever, Role::kOperator, "sever a round"},
     Rule{Call::kResolve, Role::kOperator, "resolve a round"},
     Rule{Call::kSetTarget, Role::kOperator, "pin, excuse or rebind"},
-    Rule{Call::kSetGate, Role::kOperator, "steer the release gate"},
-    Rule{Call::kTakeOut, Role::kOperator, "take a process out of its round"},
+    Rule{Call::kSetGate, Role::kOperator, "control the release gate"},
+    Rule{Call::kTakeOut, Role::kOperator, "remove a process from its round"},
     Rule{Call::kReadAudit, Role::kAdmin, "read the audit log"},
     Rule{Call::kOther, Role::kAdmin, "do this"},
 };

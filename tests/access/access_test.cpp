@@ -41,12 +41,12 @@ TEST(Access, ARefusalSaysWhoItIsWhatThatOneMayAndWhichRoleMay) {
   EXPECT_EQ(role.error().code, ErrorCode::kPermissionDenied);
   EXPECT_EQ(role.error().reason, "ROLE_MISSING");
   EXPECT_TRUE(role.error().message.starts_with(
-      "eu-west (role party, targets orders-*,billing) may not sever: that takes the role operator."))
+      "eu-west (role party, targets orders-*,billing) may not sever a round: this requires the role operator."))
       << role.error().message;
   const auto target = allow(kParty, Call::kTakePart, "payroll");
   ASSERT_FALSE(target);
   EXPECT_EQ(target.error().reason, "TARGET_FOREIGN");
-  EXPECT_NE(target.error().message.find("where the name is payroll"), std::string::npos) << target.error().message;
+  EXPECT_NE(target.error().message.find("no access to payroll"), std::string::npos) << target.error().message;
   EXPECT_TRUE(allow(kParty, Call::kTakePart, "billing"));
   EXPECT_TRUE(allow(kParty, Call::kRead, ""));
 }
