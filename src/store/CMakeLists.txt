@@ -4,6 +4,6 @@ syzygy_library(syzygy_store directory_lock.cpp memory.cpp open.cpp postgres.cpp 
 target_link_libraries(syzygy_store PUBLIC syzygy_base syzygy_address
   PRIVATE SQLite::SQLite3 PkgConfig::PQXX PkgConfig::PQ PkgConfig::HIREDIS fmt::fmt Boost::headers OpenSSL::SSL OpenSSL::Crypto
   Threads::Threads)
-if(PQXX_VERSION VERSION_GREATER_EQUAL 7)  # which deprecates the calls that version 6 has, and has others in their place only since 7.9
+if(PQXX_VERSION VERSION_GREATER_EQUAL 7)  # 7 deprecates calls that 6 needs; their replacements exist only from 7.9
   set_source_files_properties(postgres_session.cpp PROPERTIES COMPILE_OPTIONS -Wno-deprecated-declarations)
 endif()

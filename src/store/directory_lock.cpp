@@ -17,30 +17,30 @@
 namespace syzygy {
 namespace {
 
-// Makes `directory` and what is missing above it; a new entry is durable before this returns, since what will stand
-// inside counts on it.
+// Creates `directory` and its missing parents. Syncs each new entry, because the durability of its contents depends on
+// it.
 Result<void> make_directory(const std::filesystem::path& directory) {
   struct stat found{};
   if (stat(directory.c_str(), &found) == 0) {
     if (S_ISDIR(found.st_mode)) return {};
     return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
                    "The state directory " + printable(directory.native(), 400) +
-                       " is a file. Name a directory, which may be missing, with --store sqlite:DIRECTORY.",
+                       " is a file. Specify a directory with --store sqlite:DIRECTORY; it is created if missing.",
                    {{"path", directory.native()}});
   }
-  if (errno != ENOENT) return std::unexpected(storage_error(errno, "look at the state directory", directory));
+  if (errno != ENOENT) return std::unexpected(storage_error(errno, "access the state directory", directory));
   const auto parent = directory.parent_path();
   if (auto made = make_directory(parent); !made) return made;
   if (mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST)
     return std::unexpected(storage_error(errno, "create the state directory", directory));
   const int descriptor = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return {};  // a parent that may be searched but not read: nothing can be done, or is needed
+  if (descriptor < 0) return {};  // a parent without read permission cannot be synced
   fsync(descriptor);
   close(descriptor);
   return {};
 }
 
-// The pid that the holder wrote; it may not have got to that yet.
+// The holder's pid; nullopt if it has not written it yet.
 std::optional<int> holder_of(int descriptor) {
   std::array<char, 32> text{};
   const ssize_t size = pread(descriptor, text.data(), text.size(), 0);
@@ -60,25 +60,27 @@ Error storage_error(int error_number, const std::string& doing, const std::files
     case EPERM:
       return failure(ErrorCode::kResourceExhausted, "STORE_READ_ONLY",
                      what + " Make it writable for the user that runs syzygyd (uid " + std::to_string(geteuid()) +
-                         "), or name another directory with --store sqlite:DIRECTORY.",
+                         "), or choose another directory with --store sqlite:DIRECTORY.",
                      {{"path", path.native()}})
           .error();
     case ENOSPC:
     case EDQUOT:
     case EFBIG:
-      return failure(ErrorCode::kResourceExhausted, "STORE_FULL",
-                     what + " Make room (disk, inodes, quota, RLIMIT_FSIZE); it goes on by itself then.",
-                     {{"path", path.native()}})
+      return failure(
+                 ErrorCode::kResourceExhausted, "STORE_FULL",
+                 what +
+                     " Free up space (check disk, inodes, quota and RLIMIT_FSIZE); writes then resume automatically.",
+                 {{"path", path.native()}})
           .error();
     case ENOTDIR:
     case ENAMETOOLONG:
     case ELOOP:
       return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
-                     what + " Name a directory, which may be missing, with --store sqlite:DIRECTORY.",
+                     what + " Specify a directory with --store sqlite:DIRECTORY; it is created if missing.",
                      {{"path", path.native()}})
           .error();
     default:
-      return failure(ErrorCode::kUnavailable, "STORE_IO", what + " Look at the disk and at the kernel's log.",
+      return failure(ErrorCode::kUnavailable, "STORE_IO", what + " Check the disk and the kernel log.",
                      {{"path", path.native()}})
           .error();
   }
@@ -96,10 +98,10 @@ Result<DirectoryLock> DirectoryLock::acquire(const std::filesystem::path& direct
     const std::string holder = pid ? "process " + std::to_string(*pid) : "another process";
     return failure(ErrorCode::kFailedPrecondition, "STORE_IN_USE",
                    "The state directory " + printable(directory.native(), 400) + " is in use by " + holder +
-                       ". Stop that process, or give this one a directory of its own with --store sqlite:DIRECTORY.",
+                       ". Stop that process, or choose another directory with --store sqlite:DIRECTORY.",
                    {{"path", directory.native()}, {"pid", pid ? std::to_string(*pid) : ""}});
   }
-  // The pid is for people; the lock holds without it, also on a full disk.
+  // The pid is only for error messages; the lock works without it, even on a full disk.
   const std::string pid = std::to_string(getpid()) + "\n";
   if (ftruncate(descriptor, 0) == 0) [[maybe_unused]]
     const ssize_t written = pwrite(descriptor, pid.data(), pid.size(), 0);

@@ -1,7 +1,7 @@
-// directory_lock.h - one process at a time in a state directory.
+// directory_lock.h - restricts a state directory to one process at a time.
 //
-// Holds flock on DIR/lock, which names the holder's pid. The kernel drops the lock with the process, so the file that a
-// dead one leaves behind is no obstacle. The file itself stays: removing it would let two processes lock two files.
+// Holds flock on DIR/lock, which contains the holder's pid. The kernel releases the lock when the process exits, so a
+// leftover file is harmless. The file is never removed: two processes could then lock two different files.
 #pragma once
 
 #include <filesystem>
@@ -12,9 +12,9 @@ namespace syzygy {
 
 class DirectoryLock {
  public:
-  // Creates the directory, and those above it that are missing, as 0700. Errors: STORE_IN_USE (kFailedPrecondition,
-  // names directory and pid), STORE_PATH_INVALID (kInvalidArgument), STORE_READ_ONLY and STORE_FULL
-  // (kResourceExhausted), STORE_IO (kUnavailable).
+  // Creates the directory and its missing parents with mode 0700. Errors: STORE_IN_USE (kFailedPrecondition, with
+  // directory and pid), STORE_PATH_INVALID (kInvalidArgument), STORE_READ_ONLY and STORE_FULL (kResourceExhausted),
+  // STORE_IO (kUnavailable).
   static Result<DirectoryLock> acquire(const std::filesystem::path& directory);
 
   DirectoryLock(DirectoryLock&& other) noexcept;
@@ -27,7 +27,7 @@ class DirectoryLock {
   int descriptor_ = -1;
 };
 
-// The error of a failed system call on something in the state directory: what was being done, to what, and the way out.
+// The Error for a failed system call in the state directory, with advice. `doing` completes "Cannot ... PATH".
 Error storage_error(int error_number, const std::string& doing, const std::filesystem::path& path);
 
 }  // namespace syzygy

@@ -1,8 +1,8 @@
-// memory.h - the reference store: what store.h promises, in the fewest lines, in memory. For tests and the simulation.
+// memory.h - the in-memory reference implementation of store.h, for tests and the simulation.
 //
-// Handles share the records: `another_handle()` is what a second daemon on the same store would hold, and each handle
-// gets hints about the commits of the others. A hint is called on the committing thread, outside every lock of the
-// records. The records live as long as their last handle; nothing is durable beyond that.
+// Handles share the records: another_handle() models a second daemon on the same store, and each handle receives hints
+// about the others' commits. Hints run on the committing thread, without any record lock held. The records are lost
+// when the last handle is destroyed.
 #pragma once
 
 #include "store/store.h"

@@ -20,22 +20,22 @@ std::unexpected<Error> bad(std::string message) {
 }
 
 struct Kind {
-  std::string_view begins;  // of the address
-  std::string_view form;    // what help and errors call it; empty: another spelling of the one before
+  std::string_view begins;  // address prefix
+  std::string_view form;    // as shown in help and errors; empty for an alias of the previous row
   Result<void> (*check)(std::string_view address);
   Result<std::unique_ptr<Store>> (*open)(std::string_view address);
-  bool in_directory = false;  // the rest of the address is a directory of this machine
+  bool in_directory = false;  // the rest of the address is a local directory
 };
 
 Result<void> check_sqlite(std::string_view address) {
-  if (address == "sqlite:") return bad("--store sqlite: lacks its directory: sqlite:/DIR.");
+  if (address == "sqlite:") return bad("--store sqlite: requires a directory; use sqlite:/DIR.");
   if (const auto question = address.find('?'); address.find('=', question) != std::string_view::npos)
-    return bad("--store sqlite: names a directory, which has no parameters: leave out what begins with its \"?\".");
+    return bad("--store sqlite: takes a directory and no parameters; remove the \"?\" and everything after it.");
   return {};
 }
 
 Result<void> check_memory(std::string_view address) {
-  if (address != "memory:") return bad("--store memory: takes nothing after its colon.");
+  if (address != "memory:") return bad("--store memory: takes no location; remove the text after the colon.");
   return {};
 }
 
@@ -72,7 +72,7 @@ constexpr std::array kKinds = {
     Kind{"memory:", "memory:", check_memory, open_memory},
 };
 
-// REQUIRES: no space around it.
+// REQUIRES: trimmed.
 const Kind* kind_of(std::string_view address) {
   const auto* found = std::ranges::find_if(kKinds, [&](const Kind& kind) { return address.starts_with(kind.begins); });
   return found == kKinds.end() ? nullptr : found;
@@ -83,12 +83,12 @@ const Kind* kind_of(std::string_view address) {
 Result<void> check_store(std::string_view address) {
   address = address::trimmed(address);
   const Kind* kind = kind_of(address);
-  // Of an address that is not understood nothing is shown but its kind: the rest may be a password in any place.
+  // Print only the scheme of an unknown address: a password could be anywhere in the rest.
   if (kind == nullptr) {
     const auto colon = address.find(':');
     const std::string_view said = address.substr(0, colon == std::string_view::npos ? 0 : colon + 1);
-    return bad(fmt::format("--store {} is not known: use {}.", said.empty() ? "without a kind" : printable(said, 40),
-                           kinds_of_store()));
+    return bad(fmt::format("--store {} is not supported; use {}.",
+                           said.empty() ? "without a scheme" : printable(said, 40), kinds_of_store()));
   }
   return kind->check(address);
 }

@@ -1,8 +1,8 @@
-// open.h - from what --store says to the store itself: the one place that knows every kind of store there is.
+// open.h - opens the store that --store names. This is the only place that lists all backends; to add one, add a row to
+// the table in open.cpp.
 //
-// An address is KIND:WHERE: "sqlite:/var/lib/syzygy", "memory:". It may hold a password, so it is for opening
-// only: what is shown, logged or refused is Store::describe() or address::redacted(). A kind is added by
-// one row of the table in open.cpp. Threads: any.
+// An address is KIND:LOCATION, such as "sqlite:/var/lib/syzygy" or "memory:". It may contain a password, so never print
+// it: use Store::describe() or address::redacted(). Threads: any.
 #pragma once
 
 #include <memory>
@@ -14,17 +14,17 @@
 
 namespace syzygy {
 
-// Whether an address can be meant, without opening anything: kInvalidArgument, reason STORE_ADDRESS_INVALID, naming
-// what is wrong and never a password.
+// Validates an address without opening anything. Errors: kInvalidArgument, reason STORE_ADDRESS_INVALID; the message
+// never contains a password.
 Result<void> check_store(std::string_view address);
 
-// Opens it, and makes an empty store where there is none yet. Errors: check_store()'s, and the kind's own.
+// Opens the store, creating it if necessary. Errors: those of check_store() and of the backend.
 Result<std::unique_ptr<Store>> open_store(std::string_view address);
 
-// The directory that a store on this machine keeps its files in; empty: it has none.
+// The directory of an embedded store; empty for other stores.
 std::string directory_of_store(std::string_view address);
 
-// All kinds, for help and errors: "sqlite:/DIR or memory:".
+// Lists the address forms, for help and error messages.
 std::string kinds_of_store();
 
 }  // namespace syzygy

@@ -24,11 +24,11 @@
 namespace syzygy {
 namespace {
 
-// Commits and reads that run at once; the connection that listens comes on top.
+// Limits concurrent commits and reads. The LISTEN connection is not counted.
 constexpr std::size_t kConnectionsMax = 8;
-// What one statement carries; beyond, a commit is more than one.
+// Limits the data in one statement. A larger commit is split.
 constexpr std::size_t kBlobBytesMax = 64UZ << 20;
-// A record whose lock is taken: its other commit takes milliseconds. After this it is a conflict.
+// How long to retry a locked record before reporting a conflict. The other commit normally takes milliseconds.
 constexpr Duration kBusyMax{250};
 constexpr std::chrono::milliseconds kHeartbeat{5'000};
 constexpr std::chrono::milliseconds kListenAgainMin{50};
@@ -67,7 +67,7 @@ std::uint64_t number(std::string_view text) {
   return value;
 }
 
-// Up to the sign, which goes with it.
+// Removes and returns the text before `sign`, and drops the separator.
 std::string_view take_until(std::string_view& text, char sign) {
   const auto end = std::min(text.find(sign), text.size());
   const std::string_view taken = text.substr(0, end);
@@ -75,7 +75,7 @@ std::string_view take_until(std::string_view& text, char sign) {
   return taken;
 }
 
-// "EPOCH:COUNTER:COMMIT:BYTES", the bytes in hexadecimal; nullopt: there is none.
+// Parses "EPOCH:COUNTER:COMMIT:BYTES", with the bytes in hexadecimal. Nullopt if `text` is empty.
 std::optional<Loaded> loaded_of(std::string_view text) {
   if (text.empty()) return std::nullopt;
   Loaded loaded;
@@ -117,7 +117,7 @@ struct CommitParameters {
   Array row_revision, row_at, row_size;
   std::size_t rows = 0;
 
-  // Where a piece begins, counted from 1 as SQL does.
+  // Appends `piece` and returns its offset, 1-based as in SQL.
   std::size_t put(std::string_view piece) {
     blob.append(piece);
     return blob.size() - piece.size() + 1;
@@ -160,12 +160,12 @@ std::size_t bytes_of(const Change& change) {
   return bytes;
 }
 
-// The connections, as many as are needed at once, kept for the next.
+// Opens connections on demand and keeps them for reuse.
 class Pool {
  public:
   Pool(const pg::Address& address, pg::Deadlines& deadlines) : address_(address), deadlines_(deadlines) {}
 
-  // A connection on loan. Given back when it is destroyed, unless it was lost.
+  // A borrowed connection. The destructor returns it to the pool, unless it was lost.
   class Loan {
    public:
     Loan(Pool& pool, std::unique_ptr<pg::Session> session, bool fresh)
@@ -181,7 +181,7 @@ class Pool {
     pg::Session& operator*() { return *session_; }
     pg::Session* operator->() { return session_.get(); }
     [[nodiscard]] bool fresh() const { return fresh_; }
-    // It is of no use any more, and those that idle are likely not, either.
+    // Discards this connection and the idle ones, which are probably broken too.
     void lost() {
       session_.reset();
       pool_->lost_one();
@@ -207,8 +207,8 @@ class Pool {
       if (open_ < kConnectionsMax) break;
       if (free_.wait_until(lock, until) == std::cv_status::timeout && idle_.empty() && open_ >= kConnectionsMax)
         return failure(ErrorCode::kUnavailable, "STORE_BUSY",
-                       fmt::format("All {} connections to the store at {} are in use, and none got free in {} s. The "
-                                   "server is slow, or stands still.",
+                       fmt::format("All {} connections to the store at {} are in use, and none became free within {} "
+                                   "s. Check whether the server is overloaded or unresponsive.",
                                    kConnectionsMax, address_.place, address_.timeout.count()),
                        {{"store", address_.place}});
     }
@@ -279,7 +279,7 @@ class PostgresStore::Inside {
  private:
   struct Step {
     std::vector<CommitResult> results;
-    std::vector<std::size_t> busy;  // of the changes given
+    std::vector<std::size_t> busy;  // indexes into `which`
     bool unknown = false;
   };
 
@@ -312,7 +312,7 @@ class PostgresStore::Inside {
   mutable std::mutex known_;  // guards epoch_
   std::string epoch_;
   std::atomic<bool> read_only_ = false;
-  std::atomic<std::uint64_t> highest_ = 0;  // counter that was seen
+  std::atomic<std::uint64_t> highest_ = 0;  // the highest counter seen
 
   std::mutex hearing_;  // guards hints_heard_
   std::condition_variable heard_one_;
@@ -347,8 +347,9 @@ Result<void> PostgresStore::Inside::open() {
   }
   wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_ < 0)
-    return failure(ErrorCode::kResourceExhausted, "STORE_FULL", "No descriptor is left for the store's listener.");
-  // Before anybody looks at a record: what moves from then on is told.
+    return failure(ErrorCode::kResourceExhausted, "STORE_FULL",
+                   "Cannot create the store's listener: out of file descriptors. Raise the limit (ulimit -n).");
+  // Listen before any record is read, so that no later change is missed.
   auto listening = listening_session();
   if (!listening) return std::unexpected(listening.error());
   first_listener_ = std::move(*listening);
@@ -356,7 +357,7 @@ Result<void> PostgresStore::Inside::open() {
   return {};
 }
 
-// What every answer begins with.
+// Processes the columns that start every response.
 Result<void> PostgresStore::Inside::learn(const pg::Row& row, Duration sent, Duration received) {
   if (row[0] != std::to_string(pg::kSchemaVersion)) return std::unexpected(pg::store_newer(address_, row[0]));
   clock_.learn(Instant{static_cast<std::int64_t>(number(row[2]))}, sent, received);
@@ -366,7 +367,7 @@ Result<void> PostgresStore::Inside::learn(const pg::Row& row, Duration sent, Dur
   return {};
 }
 
-// For what only reads: an idle connection that turns out to be dead is replaced once.
+// For read-only statements: retries once if an idle connection turns out to be dead.
 Result<pg::Rows> PostgresStore::Inside::ask(const pg::Statement& statement, const std::vector<std::string>& texts) {
   for (;;) {
     auto session = pool_.take();
@@ -380,7 +381,7 @@ Result<pg::Rows> PostgresStore::Inside::ask(const pg::Statement& statement, cons
       return *std::move(rows);
     }
     const bool again = rows.error().kind == pg::Failure::Kind::kLost && !rows.error().late && !session->fresh();
-    // A statement that was prepared for another shape of the schema goes with its connection.
+    // Close the connection if its prepared statements are for an older definition of the schema.
     const bool keep = rows.error().kind == pg::Failure::Kind::kRefused && rows.error().state != "25006" &&
                       rows.error().state != "0A000";
     if (!keep) session->lost();
@@ -412,7 +413,7 @@ Result<void> PostgresStore::Inside::now_at_once() {
 
 // ---- Committing ----
 
-// One statement for the changes that `which` names. Error: nothing of it happened.
+// Commits the changes selected by `which` in one statement. On an error, none was applied.
 Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span<const Change> changes,
                                                                        const std::vector<std::size_t>& which) {
   CommitParameters parameters;
@@ -438,7 +439,7 @@ Result<PostgresStore::Inside::Step> PostgresStore::Inside::commit_once(std::span
       return step;
     }
     if (said.state == "25006" || said.state == "0A000") session->lost();
-    // Two isolation levels above the one that is meant, where a setting demands them: somebody else was faster.
+    // A concurrent commit won. Possible if a setting forces an isolation level above READ COMMITTED.
     if (said.state == "40001" || said.state == "40P01" || said.state == "23505") {
       for (CommitResult& result : step.results) result.outcome = CommitOutcome::kConflict;
       return step;
@@ -481,7 +482,7 @@ Result<std::vector<CommitResult>> PostgresStore::Inside::commit(std::span<const 
   std::size_t next = 0;
   std::vector<std::size_t> which;
   std::chrono::microseconds waited{0};
-  int round = 0;  // of waiting
+  int round = 0;  // number of waits so far
   while (next < changes.size() || !which.empty()) {
     std::size_t bytes = 0;
     for (const std::size_t i : which) bytes += bytes_of(changes[i]);
@@ -491,7 +492,8 @@ Result<std::vector<CommitResult>> PostgresStore::Inside::commit(std::span<const 
     }
     const std::uint64_t heard_before = hints_heard();
     auto step = commit_once(changes, which);
-    // What was not tried conflicts, so that its caller looks again; only where nothing was done may this be an error.
+    // An error must mean that nothing was applied. Otherwise report the remaining changes as conflicts, so that the
+    // caller reloads them.
     if (!step && !something_happened) return std::unexpected(std::move(step.error()));
     if (!step) return results;
     for (std::size_t i = 0; i < which.size(); ++i) {
@@ -509,7 +511,7 @@ Result<std::vector<CommitResult>> PostgresStore::Inside::commit(std::span<const 
       continue;
     }
     thread_local std::minstd_rand random{std::random_device{}()};
-    // A commit takes as long as the disk, mostly a millisecond or two: who comes back soon loses little of it.
+    // The other commit usually takes a millisecond or two of disk time, so retry soon.
     const std::chrono::microseconds pause{std::uniform_int_distribution<int>(400, 1'000)(random)
                                           << std::min(round / 4, 3)};
     wait_for_hint(heard_before, pause);
@@ -521,7 +523,7 @@ Result<std::vector<CommitResult>> PostgresStore::Inside::commit(std::span<const 
 
 // ---- Listening ----
 
-// Whoever is in the way says so when he is done: at the latest after `pause` somebody has to look.
+// The blocking commit usually sends a hint when it finishes; `pause` bounds the wait if it does not.
 void PostgresStore::Inside::wait_for_hint(std::uint64_t heard_before, std::chrono::microseconds pause) {
   std::unique_lock lock(hearing_);
   heard_one_.wait_for(lock, pause, [&] { return hints_heard_ != heard_before; });
@@ -538,7 +540,7 @@ void PostgresStore::Inside::hint(const std::string& key, const Version& version)
   if (hint_) hint_(key, version);
 }
 
-// "HANDLE EPOCH COUNTER COMMIT KEY". Anybody may notify on any channel: what is not of this shape is nobody's hint.
+// "HANDLE EPOCH COUNTER COMMIT KEY". Any session can notify on any channel, so other payloads are ignored.
 void PostgresStore::Inside::heard(const std::string& payload) {
   std::vector<std::string_view> words;
   for (std::string_view rest = payload; words.size() < 6;) {
@@ -551,15 +553,15 @@ void PostgresStore::Inside::heard(const std::string& payload) {
   hint(unhex(words[4]), {std::string(words[1]), number(words[2]), std::string(words[3])});
 }
 
-// Through a pooler: does this session keep its server session? One in session mode lends it for as long as the
-// connection lives. In the other modes it goes back after each transaction, and the next to ask gets it: either this
-// session gets another one, or another session gets this one's.
+// Whether a pooled session keeps its server connection, as it does in session mode. In the other modes the connection
+// returns to the pool after each transaction, so either this session sees another backend or another session sees this
+// one's.
 bool PostgresStore::Inside::keeps_its_own(pg::Session& session) {
   constexpr int kLooks = 8;
   const std::string which = "select pg_catalog.pg_backend_pid()";
   std::set<std::string> ours;
   for (int look = 0; look < kLooks; ++look) {
-    for (int twice = 0; twice < 2; ++twice) {  // two sessions that are lent in turn
+    for (int twice = 0; twice < 2; ++twice) {  // detects a pool that alternates between two backends
       const auto own = session.run({"", which}, {});
       if (!own) return false;
       ours.insert((*own)[0][0]);
@@ -570,7 +572,7 @@ bool PostgresStore::Inside::keeps_its_own(pg::Session& session) {
   return true;
 }
 
-// Null: a pooler stands between that lends its sessions by the transaction, so there is nothing to hear.
+// Returns null behind a transaction-mode pooler, where LISTEN does not work.
 Result<std::unique_ptr<pg::Session>> PostgresStore::Inside::listening_session() {
   auto session = pg::Session::open(address_, deadlines_);
   if (!session) return std::unexpected(pg::error_of(session.error(), address_));
@@ -582,7 +584,7 @@ Result<std::unique_ptr<pg::Session>> PostgresStore::Inside::listening_session() 
   return std::move(*session);
 }
 
-// What was committed while nobody listened. The caller's poll finds what this does not.
+// Sends hints for commits made while the listener was disconnected. The caller's poll finds any that this misses.
 void PostgresStore::Inside::catch_up(pg::Session& session) {
   const auto rows = session.run(statements_.since, {std::to_string(highest_.load()), std::to_string(kCatchUpMax)});
   if (!rows) return;
@@ -697,9 +699,9 @@ std::string PostgresStore::refuses_writes() const {
 }
 
 Result<std::vector<std::string>> PostgresStore::others() {
-  // Each of them asks every few seconds. What idles longer is a pooler's session, which keeps the name of who had it
-  // last. When a session asked last, and from where, the server tells only to its own role and to those who may know
-  // all: a session of which that is not known is taken for one that asks.
+  // A daemon queries every few seconds. A session that is idle for longer belongs to a pooler and has kept its last
+  // client's name. PostgreSQL shows a session's activity and address only to the same role and to pg_read_all_stats; a
+  // session whose activity is hidden counts as active.
   const auto rows = inside_->ask_plainly(
       "SELECT DISTINCT coalesce(usename, ''), coalesce(host(client_addr), ''), state_change IS NULL, current_user FROM "
       "pg_stat_activity WHERE datname = current_database() AND left(application_name, length($1::text)) = $1::text AND "
@@ -710,9 +712,9 @@ Result<std::vector<std::string>> PostgresStore::others() {
   others.reserve(rows->size());
   for (const pg::Row& row : *rows) {
     const bool hidden = row[2] == "t";
-    others.push_back(hidden ? "a syzygyd as role " + printable(row[0], 63) + ", of which role " +
-                                  printable(row[3], 63) + " sees no more than that (GRANT pg_read_all_stats TO " +
-                                  printable(row[3], 63) + " shows more)"
+    others.push_back(hidden ? "a syzygyd as role " + printable(row[0], 63) + ", whose details are hidden from role " +
+                                  printable(row[3], 63) + " (GRANT pg_read_all_stats TO " + printable(row[3], 63) +
+                                  " shows them)"
                             : "a syzygyd on " + (row[1].empty() ? "this machine" : row[1]));
   }
   return others;
@@ -736,46 +738,43 @@ Result<std::vector<StoreFinding>> PostgresStore::examine() {
   };
   const bool old = number(row[1]) < 120000;
   say(old ? Verdict::kWarning : Verdict::kGood, "version",
-      fmt::format("PostgreSQL {}, schema {} of version {}{}", row[0], inside_->address().schema, pg::kSchemaVersion,
-                  old ? "; tested are 12 and later" : ""));
+      fmt::format("PostgreSQL {}, schema {} at version {}{}", row[0], inside_->address().schema, pg::kSchemaVersion,
+                  old ? "; only 12 and later are tested" : ""));
   if (row[2] == "off" || row[9] == "off") {
     say(Verdict::kBad, "durability",
-        "fsync or full_page_writes is off: a loss of power loses what was acknowledged. Turn both on");
+        "fsync or full_page_writes is off: a power failure can lose acknowledged commits. Turn both on");
   } else if (row[3] == "off" || row[3] == "local") {
     say(Verdict::kGood, "durability",
-        "synchronous_commit is " + row[3] +
-            (row[3] == "off" ? "; commits of the store turn it on for themselves" : ""));
+        "synchronous_commit is " + row[3] + (row[3] == "off" ? "; the store turns it on for its own commits" : ""));
   } else {
     say(Verdict::kGood, "durability", "fsync is on, synchronous_commit is " + row[3]);
   }
   if (row[4].empty() || row[3] == "local") {
     say(number(row[8]) > 0 ? Verdict::kWarning : Verdict::kGood, "replication",
         number(row[8]) > 0
-            ? "the replicas are not synchronous: a failover may lose the last commits, and then only the fence "
-              "in the target keeps plans from being applied twice. Set synchronous_standby_names"
+            ? "the replicas are not synchronous: a failover may lose the latest commits, and then only the fence in "
+              "the target database prevents a plan from being applied twice. Set synchronous_standby_names"
             : "none: the server's disk is the only copy");
   } else {
-    say(Verdict::kGood, "replication", "synchronous (" + row[4] + "): a failover loses nothing that was acknowledged");
+    say(Verdict::kGood, "replication", "synchronous (" + row[4] + "): a failover loses no acknowledged commit");
   }
   const std::uint64_t free = row[5].starts_with('-') ? 0 : number(row[5]);
   say(free < 3 * (kConnectionsMax + 1) ? Verdict::kWarning : Verdict::kGood, "connections",
-      fmt::format("{} are free; a daemon takes up to {}", free, kConnectionsMax + 1));
+      fmt::format("{} are free; each daemon uses up to {}", free, kConnectionsMax + 1));
   const bool remote = !row[7].empty() && !row[7].starts_with("127.") && row[7] != "::1";
   say(remote && row[6] != "t" ? Verdict::kWarning : Verdict::kGood, "encryption",
       row[6] == "t" ? "TLS"
                     : (remote ? "none, and the server is not on this machine: add sslmode=verify-full"
                               : "none, on this machine"));
   say(inside_->hears() ? Verdict::kGood : Verdict::kWarning, "hints",
-      inside_->hears()
-          ? "pushed by LISTEN"
-          : "polled: a pooler stands between that lends its sessions by the transaction, which forbids LISTEN, so "
-            "others hear of a transition up to 2 s late. Name the server itself in --store, or a pooler in session "
-            "mode");
+      inside_->hears() ? "pushed by LISTEN"
+                       : "polled: a transaction-mode pooler prevents LISTEN, so other daemons see changes up to 2 s "
+                         "late. Point --store at the server itself, or at a pooler in session mode");
   return found;
 }
 
 Result<void> PostgresStore::live_as(const std::string& epoch) {
-  // The schema's name is plain: see read_address().
+  // read_address() has validated the schema name, so it needs no escaping.
   const auto updated =
       inside_->ask_plainly("UPDATE \"" + inside_->address().schema + "\".meta SET epoch = $1", {epoch});
   if (!updated) return std::unexpected(updated.error());

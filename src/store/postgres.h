@@ -1,20 +1,20 @@
-// postgres.h - the store that several daemons share in a PostgreSQL database, in a schema of its own.
+// postgres.h - a store in its own schema of a PostgreSQL database, shared by several daemons.
 //
-// A commit() is one autocommit statement: a function in the schema that takes, for each record, a transaction's
-// advisory lock without ever waiting for it, compares the version, and writes the record and its history. So nothing of
-// it is open between two statements: it works through a transaction-mode pooler, and no CREATE INDEX CONCURRENTLY on
-// the server waits for it. Changes with `hint` are told by NOTIFY, and heard by LISTEN on a connection of its own;
-// behind a pooler that forbids that (all but those in session mode), the caller's poll has to do (hears() says so).
+// commit() is one autocommit statement. It calls a function that, for each record, tries a transaction-level advisory
+// lock without waiting, compares the version, and writes the record and its history. No transaction stays open between
+// statements, so the store works through a transaction-mode pooler and never delays CREATE INDEX CONCURRENTLY. Changes
+// with `hint` are announced with NOTIFY and received on a dedicated LISTEN connection. Poolers support that only in
+// session mode; otherwise hears() is false and the caller relies on polling.
 //
-// Time is the server's, and every answer brings it: see server_clock.h.
+// Time is the server's, and every response carries it: see server_clock.h.
 //
-// A statement that is not answered within the address's timeout costs its connection, and every connection is replaced
-// when it is needed next: after a restart of the server, a failover (an address may name several hosts), or
-// pg_terminate_backend. The epoch is read with every answer, so a schema that was dropped and made anew shows at once.
+// A statement that exceeds the address's timeout loses its connection. Connections are reopened on demand, for example
+// after a server restart, a failover (an address may list several hosts) or pg_terminate_backend. Every response also
+// carries the epoch, so a dropped and recreated schema is detected at once.
 //
-// Errors, beside those of store.h:
-//   kUnavailable STORE_UNREACHABLE, STORE_BUSY (no connection free in time), STORE_LOST (the schema is gone)
-//   kDataLoss STORE_NEWER (the schema was made by a newer syzygyd), STORE_FOREIGN (a schema of another program)
+// Errors, in addition to those of store.h:
+//   kUnavailable STORE_UNREACHABLE, STORE_BUSY (no connection became free in time), STORE_LOST (the schema is missing)
+//   kDataLoss STORE_NEWER (a newer syzygyd created the schema), STORE_FOREIGN (it belongs to another program)
 //   kResourceExhausted STORE_FULL, STORE_READ_ONLY
 //   kPermissionDenied STORE_PERMISSION
 #pragma once
@@ -28,9 +28,10 @@ namespace syzygy {
 
 class PostgresStore final : public Store {
  public:
-  // postgresql://...?schema=NAME&timeout=SECONDS, without connecting: kInvalidArgument STORE_ADDRESS_INVALID.
+  // Validates postgresql://...?schema=NAME&timeout=SECONDS without connecting. Errors: kInvalidArgument
+  // STORE_ADDRESS_INVALID.
   static Result<void> check(std::string_view url);
-  // Connects, and makes or upgrades the schema; several daemons may do so at once.
+  // Connects, and creates or upgrades the schema. Several daemons may do so concurrently.
   static Result<std::unique_ptr<PostgresStore>> open(std::string_view url);
 
   ~PostgresStore() override;
@@ -50,7 +51,7 @@ class PostgresStore final : public Store {
   Result<std::vector<std::string>> others() override;
   Result<void> live_as(const std::string& epoch) override;
 
-  // Whether hints come by push at this moment.
+  // Whether hints currently arrive through LISTEN.
   [[nodiscard]] bool hears() const;
 
  private:

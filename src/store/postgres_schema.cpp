@@ -15,16 +15,16 @@ namespace {
 
 constexpr std::chrono::seconds kMigrateMax{60};
 constexpr std::chrono::milliseconds kLookAgain{25};
-constexpr std::size_t kHeldMax = 8UZ << 20;  // what a commit tells of the records that it conflicted with
+constexpr std::size_t kHeldMax = 8UZ << 20;  // limits the conflicting records that a commit returns
 
-// Version 1. Keys are bytea: compared bytewise, whatever the database's collation. `{s}` is the schema.
+// Version 1. Keys are bytea, so they compare bytewise under any collation. `{s}` is the schema.
 //
-// commit(): for each change, in order, `outcomes` gets c (committed), x (the version is another one; `held` gets it and
-// the record, unless that is big) or b (another commit of this record is under way). Every statement inside sees what
-// was committed before it, and nobody else writes a record while its lock is held, so what is compared is what is
-// replaced. What mostly happens is one statement for each change: where the disk is fast, their number is what a commit
-// costs. The lock is never waited for: a statement that waits holds a snapshot, and whoever builds an index
-// concurrently on this server waits for that.
+// commit() appends a letter to `outcomes` for each change: c (committed), x (version conflict; `held` gets the current
+// version and record, unless that is large) or b (another commit of this record is in progress). Each statement in it
+// sees earlier commits, and no other session writes a record while its lock is held, so the version that is compared is
+// the one that is replaced. The common path is one statement per change, because the number of statements dominates the
+// cost on a fast disk. It never waits for the lock: a waiting statement holds a snapshot, which would delay CREATE
+// INDEX CONCURRENTLY on this server.
 constexpr const char* kVersion1 = R"(
 CREATE TABLE {s}.meta (
   only_one boolean PRIMARY KEY DEFAULT true CHECK (only_one),
@@ -153,7 +153,8 @@ $commit$;
 constexpr std::array kMigrations = {kVersion1};
 static_assert(kMigrations.size() == kSchemaVersion);
 
-// Before each migration: nobody else is at it, and the schema is still of version `from` (0: there is none).
+// Runs before each migration: checks that no other daemon is migrating and that the version is still `from` (0: no
+// schema).
 constexpr const char* kGuard = R"(
 DO $guard$
 DECLARE
@@ -172,26 +173,26 @@ BEGIN
   PERFORM set_config('syzygy.reason', 'the store of syzygyd', true);
   IF to_regnamespace('{s}') IS NULL THEN
     CREATE SCHEMA {s};
-    COMMENT ON SCHEMA {s} IS 'the store of syzygyd: not for hands';
+    COMMENT ON SCHEMA {s} IS 'the store of syzygyd: do not modify';
   END IF;
 END
 $guard$;
 )";
 
-// The name is plain (see read_address), but may be one of SQL's own words.
+// The name needs no escaping (see read_address), but may be an SQL keyword.
 std::string quoted(const std::string& schema) { return '"' + schema + '"'; }
 
 Error foreign(const Address& address) {
   return Error{ErrorCode::kDataLoss,
                "STORE_FOREIGN",
-               fmt::format("The schema {} in {} is not of syzygyd: it has a table meta of another shape. Name another "
-                           "schema: --store postgresql://...?schema=NAME.",
+               fmt::format("The schema {} in {} is not a syzygyd store: its table meta has an unexpected structure. "
+                           "Choose another schema with --store postgresql://...?schema=NAME.",
                            address.schema, address.place),
                {{"store", address.place}},
                std::nullopt};
 }
 
-// 0: there is no schema of ours yet.
+// Returns 0 if the store has not been created.
 Result<int> version_in(Session& session, const Address& address) {
   const auto there = session.run(
       {"", "select coalesce(pg_catalog.to_regclass($1 || '.meta')::text, ''), pg_catalog.to_regclass($1 || '.record')"},
@@ -213,7 +214,7 @@ std::string select(const std::string& what, const std::string& from, const std::
       what, schema, from);
 }
 
-// Made by somebody else since we looked: another daemon, or `syzygy migrate`.
+// Whether another daemon or `syzygy migrate` created the object concurrently.
 bool made_meanwhile(const std::string& state) { return state == "42P06" || state == "42P07" || state == "23505"; }
 
 }  // namespace
@@ -269,14 +270,13 @@ Result<void> migrate(Session& session, const Address& address) {
 }
 
 Error store_newer(const Address& address, const std::string& version) {
-  return Error{
-      ErrorCode::kDataLoss,
-      "STORE_NEWER",
-      fmt::format("The schema in {} is of version {}, made by a newer syzygyd; this one knows {}. Run the newer "
-                  "syzygyd, or restore the backup from before the upgrade.",
-                  address.place, version, kSchemaVersion),
-      {{"store", address.place}, {"version", version}},
-      std::nullopt};
+  return Error{ErrorCode::kDataLoss,
+               "STORE_NEWER",
+               fmt::format("The schema in {} has version {} and was created by a newer syzygyd; this one supports "
+                           "version {}. Run the newer syzygyd, or restore the backup from before the upgrade.",
+                           address.place, version, kSchemaVersion),
+               {{"store", address.place}, {"version", version}},
+               std::nullopt};
 }
 
 Error error_of(const Failure& failure, const Address& address) {
@@ -286,42 +286,42 @@ Error error_of(const Failure& failure, const Address& address) {
     return Error{code, std::move(reason), std::move(message), {{"store", address.place}, {"sqlstate", state}}, {}};
   };
   if (failure.kind == Failure::Kind::kLost) {
-    std::string advice = ". It is tried again; syzygyd store check says more.";
+    std::string advice = ". The operation can be retried; run syzygyd store check to diagnose the problem.";
     if (failure.words.find("read-only") != std::string::npos || failure.words.find("read only") != std::string::npos)
-      advice = ". The store must be written to: name the primary, or all hosts, and a role that may write.";
+      advice =
+          ". The store must be writable: list the primary, or all hosts, in --store, and use a role that can write.";
     return error(ErrorCode::kUnavailable, "STORE_UNREACHABLE", "The store cannot be reached at " + said + advice);
   }
   if (state == kStateVersion) return store_newer(address, failure.words.substr(failure.words.rfind(' ') + 1));
   if (state == "53100" || state == "54023")
     return error(ErrorCode::kResourceExhausted, "STORE_FULL",
-                 "The store's server has no room left: " + said + ". Make room on its disk; nothing was stored.");
+                 "The store's server is out of space: " + said + ". Nothing was stored. Free up space on its disk.");
   if (state == "25006")
     return error(ErrorCode::kResourceExhausted, "STORE_READ_ONLY",
-                 "The store's server takes no writes (a replica, or read-only by a setting): " + said +
-                     ". Name the primary, or all hosts, in --store.");
+                 "The store's server is a replica or is set to read-only: " + said +
+                     ". List the primary, or all hosts, in --store.");
   if (state == "42501")
-    return error(
-        ErrorCode::kPermissionDenied, "STORE_PERMISSION",
-        fmt::format("The role lacks a right in the store: {}. As its owner: GRANT CREATE ON DATABASE ... TO the "
-                    "role, or, for a schema that is there: GRANT USAGE ON SCHEMA {} and ALL ON ALL TABLES and "
-                    "ALL SEQUENCES IN SCHEMA {} TO the role.",
-                    said, address.schema, address.schema));
+    return error(ErrorCode::kPermissionDenied, "STORE_PERMISSION",
+                 fmt::format("The store's role lacks a privilege: {}. As the database owner, run GRANT CREATE ON "
+                             "DATABASE ... TO the role. If the schema already exists, GRANT USAGE ON SCHEMA {} and ALL "
+                             "ON ALL TABLES and ALL SEQUENCES IN SCHEMA {} TO the role instead.",
+                             said, address.schema, address.schema));
   if (state == "42P01" || state == "3F000" || state == "42883")
-    return error(
-        ErrorCode::kUnavailable, "STORE_LOST",
-        fmt::format("The store is gone: {}. Restore the schema {}, or start a syzygyd anew, which makes an empty "
-                    "one.",
-                    said, address.schema));
+    return error(ErrorCode::kUnavailable, "STORE_LOST",
+                 fmt::format("The store's schema is missing or incomplete: {}. Restore the schema {}, or restart "
+                             "syzygyd to create an empty one.",
+                             said, address.schema));
   if (state == "54000")
     return error(ErrorCode::kUnavailable, "STORE_UNREACHABLE",
-                 "The store's server has no room in its NOTIFY queue: " + said +
-                     ". It is tried again. Some session that listens has an old transaction open, which keeps the "
-                     "queue: its pid stands in the server's log.");
+                 "The NOTIFY queue of the store's server is full: " + said +
+                     ". A listening session has a long-running transaction that keeps the queue from draining. Find "
+                     "its pid in the server log and end that transaction; the operation can be retried then.");
   if (state.starts_with("53") || state.starts_with("57") || state.starts_with("40") || state.starts_with("55"))
     return error(ErrorCode::kUnavailable, "STORE_UNREACHABLE",
-                 "The store's server refuses at this moment: " + said + ". It is tried again.");
-  return error(ErrorCode::kDataLoss, "STORE_REFUSED",
-               "The store's server refuses: " + said + ". syzygyd store check says what it lacks.");
+                 "The store's server is temporarily unavailable: " + said + ". The operation can be retried.");
+  return error(
+      ErrorCode::kDataLoss, "STORE_REFUSED",
+      "The store's server rejected a statement: " + said + ". Run syzygyd store check to diagnose the problem.");
 }
 
 Statements::Statements(const std::string& schema) {

@@ -1,8 +1,8 @@
-// postgres_schema.h - what the PostgreSQL store keeps in its schema, how it gets there, and what it asks of it.
+// postgres_schema.h - the PostgreSQL store's schema, its migrations and its statements.
 //
-// The schema has a version, in its table meta. Each migration is one transaction that first tries (and never waits for)
-// a lock and looks at the version, so that any number of daemons may start at once. What a daemon asks is answered with
-// the version, too: one that meets a newer schema stops using it.
+// The table meta holds the schema version. Each migration is one transaction that first tries a lock, without waiting,
+// and checks the version, so any number of daemons may start at once. Every response includes the version, and a daemon
+// stops using a schema that is newer than it supports.
 #pragma once
 
 #include <string>
@@ -14,39 +14,40 @@ namespace syzygy::pg {
 
 inline constexpr int kSchemaVersion = 1;
 
-// SQLSTATEs of our own.
-inline constexpr const char* kStateHistory = "SZ001";  // "CHANGE LAST": the history of that change does not rise
-inline constexpr const char* kStateVersion = "SZ002";  // "VERSION": the schema is of another one
-inline constexpr const char* kStateBusy = "SZ003";     // somebody else migrates at this moment
-inline constexpr const char* kStateMoved = "SZ004";    // somebody else has migrated
+// Custom SQLSTATEs.
+inline constexpr const char* kStateHistory = "SZ001";  // message "CHANGE LAST": that change's revisions do not increase
+inline constexpr const char* kStateVersion = "SZ002";  // message "VERSION": the schema has another version
+inline constexpr const char* kStateBusy = "SZ003";     // another daemon is migrating the schema
+inline constexpr const char* kStateMoved = "SZ004";    // another daemon has migrated the schema
 
-// Where the URL names no schema: the one that holds this store, or shall. A migrated database may have its fence, which
-// `syzygy migrate` keeps there, in the schema that a store would take; whoever comes second goes beside it.
+// Selects the store's schema if the URL names none. `syzygy migrate` keeps its fence in the same default schema, so
+// whichever of the two comes second uses another one.
 Result<void> choose_schema(Address& address);
 
 // Brings the schema to kSchemaVersion.
 Result<void> migrate(Session& session, const Address& address);
 
-// What a failure means for the caller of the store.
+// Converts a failure to the Error that the store returns.
 Error error_of(const Failure& failure, const Address& address);
 Error store_newer(const Address& address, const std::string& version);
 
-// The channel of NOTIFY.
+// The NOTIFY channel.
 std::string channel_of(const std::string& schema);
 // The advisory lock of a record, or of the migrations (an empty key).
 std::int64_t lock_of(const std::string& schema, std::string_view key);
 
-// Each row that these give begins with: the schema's version, its epoch, the server's time in milliseconds, and "on"
-// where the server takes no writes. Where nothing was found there is one row all the same, with its other fields empty.
+// Every result row starts with the schema version, the epoch, the server's time in milliseconds, and "on" if the server
+// is read-only. A query that finds nothing still returns one row, with its other columns empty.
 struct Statements {
   explicit Statements(const std::string& schema);
   Statement now;      // ()
   Statement load;     // (key in hex) -> epoch, counter, commit, bytes in hex
   Statement scan;     // (from, to, limit; keys in hex) -> key in hex, epoch, counter, commit
-  Statement since;    // (counter, limit) -> as scan: what has a higher counter
+  Statement since;    // (counter, limit) -> as scan, for records with a higher counter
   Statement history;  // (key in hex, after, limit) -> revision, bytes in hex
-  Statement commit;   // see postgres.cpp -> outcomes, one letter each: c x b; of each its counter; of each x
-                      // EPOCH:COUNTER:COMMIT:BYTES in hex, or nothing; all with commas
+  // Parameters: see postgres.cpp. Returns one outcome letter per change (c, x or b), the comma-separated counters, and
+  // a comma-separated item per x: EPOCH:COUNTER:COMMIT:BYTES with the bytes in hex, or empty.
+  Statement commit;
 };
 
 }  // namespace syzygy::pg

@@ -25,7 +25,7 @@ namespace {
 
 constexpr std::chrono::seconds kTimeoutMax{3'600};
 constexpr std::size_t kSchemaBytesMax = 48;
-constexpr std::size_t kNameBytesKept = 63;  // of an application_name; of a longer one libpq complains on stderr
+constexpr std::size_t kNameBytesKept = 63;  // libpq warns on stderr about a longer application_name
 
 std::unexpected<Error> bad(std::string message) {
   return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID", std::move(message));
@@ -38,38 +38,39 @@ bool is_plain_name(std::string_view name) {
          !(name[0] >= '0' && name[0] <= '9');
 }
 
-// The parameters that are ours.
+// Reads the store's own parameters, schema and timeout.
 Result<void> take_own_parameters(const address::Pairs& own, Address& address) {
   for (const auto& [name, value] : own) {
     if (name == "schema") {
       address.schema = value;
       address.schema_given = true;
       if (!is_plain_name(address.schema))
-        return bad("The schema in --store must be a name of small letters, digits and underscores, of at most " +
-                   std::to_string(kSchemaBytesMax) + " bytes that do not begin with a digit: ?schema=syzygy.");
-      if (address.schema.starts_with("pg_")) return bad("PostgreSQL keeps schemas that begin with pg_ to itself.");
+        return bad("The schema in --store must consist of lower-case letters, digits and underscores, have at most " +
+                   std::to_string(kSchemaBytesMax) + " bytes, and not begin with a digit, as in ?schema=syzygy.");
+      if (address.schema.starts_with("pg_"))
+        return bad("The schema in --store must not begin with pg_, which PostgreSQL reserves.");
     } else {
       int seconds = 0;
       const auto [last, error] = std::from_chars(value.data(), value.data() + value.size(), seconds);
       if (error != std::errc{} || last != value.data() + value.size() || seconds < 1 || seconds > kTimeoutMax.count())
-        return bad("The timeout in --store must be a number of seconds from 1 to 3600: ?timeout=5.");
+        return bad("The timeout in --store must be a number of seconds from 1 to 3600, as in ?timeout=5.");
       address.timeout = std::chrono::seconds(seconds);
     }
   }
   return {};
 }
 
-// One line, and no secret in it.
+// Reduces a message to one line without secrets.
 std::string tidy(std::string_view said, const std::vector<std::string>& secrets) {
   std::string words = address::without(std::string(said), secrets);
-  // The server's own first line says it; what follows is DETAIL, CONTEXT, and the statement.
+  // Drop CONTEXT and the statement that follows it.
   if (const auto context = words.find("\nCONTEXT:"); context != std::string::npos) words.resize(context);
   std::ranges::replace(words, '\n', ' ');
   while (!words.empty() && (words.back() == ' ' || words.back() == '.')) words.pop_back();
   return legible(std::string_view(words).substr(0, 600));
 }
 
-// libpqxx 6 keeps the SQLSTATE of most errors, and of these only the type.
+// libpqxx 6 keeps the SQLSTATE of most errors, but reports these only by exception type.
 std::string state_of(const pqxx::sql_error& error) {
   if (!error.sqlstate().empty()) return error.sqlstate();
   if (dynamic_cast<const pqxx::disk_full*>(&error) != nullptr) return "53100";
@@ -123,9 +124,9 @@ class Silence final : public pqxx::errorhandler {
   bool operator()(const char[]) noexcept override { return false; }
 };
 
-class Ear final : public pqxx::notification_receiver {
+class Listener final : public pqxx::notification_receiver {
  public:
-  Ear(pqxx::connection& connection, const std::string& channel, std::function<void(const std::string&)> hear)
+  Listener(pqxx::connection& connection, const std::string& channel, std::function<void(const std::string&)> hear)
       : pqxx::notification_receiver(connection, channel), hear_(std::move(hear)) {}
   void operator()(const std::string& payload, int) override { hear_(payload); }
 
@@ -149,7 +150,7 @@ Result<Address> read_address(std::string_view url) {
                   "?schema=" + address.schema;
   const std::pair<const char*, std::string> unless_given[] = {
       {"connect_timeout", std::to_string(std::max<std::int64_t>(2, address.timeout.count()))},
-      // A store is written to: of several hosts the one that takes writes is the right one, also after a failover.
+      // Of several hosts, choose the writable one, also after a failover.
       {"target_session_attrs", "read-write"},
       {"keepalives_idle", "10"},
       {"keepalives_interval", "5"},
@@ -211,7 +212,7 @@ void Deadlines::run() {
 Deadlines::Watch::Watch(Deadlines& deadlines, int socket, Steady when) : deadlines_(deadlines) {
   const std::lock_guard lock(deadlines_.mutex_);
   at_ = deadlines_.sockets_.emplace(when, Socket{socket});
-  // Mostly it looks soon enough by itself, as it was asked to for a statement that is long over.
+  // Usually the thread is already due to wake up in time, for the deadline of a finished statement.
   if (when < deadlines_.looks_at_) deadlines_.woken_.notify_all();
 }
 
@@ -226,8 +227,8 @@ struct Session::Inside {
   const Address& address;
   Deadlines& deadlines;
   std::unique_ptr<pqxx::connection> connection;
-  std::unique_ptr<Silence> silence;  // destroyed before the connection, as is the ear
-  std::unique_ptr<Ear> ear;
+  std::unique_ptr<Silence> silence;  // destroyed before the connection, as is the listener
+  std::unique_ptr<Listener> listener;
   int socket = -1;  // a duplicate: libpq closes its own whenever it likes
   std::set<std::string> prepared;
   bool pooled = false;
@@ -235,7 +236,7 @@ struct Session::Inside {
 
   Inside(const Address& a, Deadlines& d) : address(a), deadlines(d) {}
   ~Inside() {
-    ear.reset();
+    listener.reset();
     silence.reset();
     connection.reset();
     if (socket >= 0) ::close(socket);
@@ -249,14 +250,14 @@ struct Session::Inside {
     return {Failure::Kind::kLost, "", words.empty() ? "the connection was lost" : std::move(words), false};
   }
 
-  // Whatever `call` does with the connection, it is over by the deadline, and no exception leaves.
+  // Runs `call` under a deadline and converts its exceptions to a Failure.
   template <class Call>
   auto guarded(std::chrono::milliseconds timeout, Call call) -> Answer<decltype(call())> {
-    if (lost) return std::unexpected(lose("the connection was lost before"));
+    if (lost) return std::unexpected(lose("the connection was already lost"));
     const Steady until = std::chrono::steady_clock::now() + timeout;
     const auto too_late = [&](std::string_view said) {
       if (std::chrono::steady_clock::now() < until) return lose(said);
-      Failure late = lose("no answer within " + std::to_string(timeout.count()) + " ms");
+      Failure late = lose("no response within " + std::to_string(timeout.count()) + " ms");
       late.late = true;
       return late;
     };
@@ -273,7 +274,7 @@ struct Session::Inside {
       return std::unexpected(
           Failure{Failure::Kind::kRefused, std::move(state), tidy(error.what(), address.secrets), false});
     } catch (const std::exception& error) {
-      // Anything else is about the connection, or about libpqxx's idea of it: not to be used again.
+      // Any other exception concerns the connection or libpqxx's view of it, so discard the connection.
       return std::unexpected(too_late(error.what()));
     }
   }
@@ -299,7 +300,7 @@ Answer<std::unique_ptr<Session>> Session::open(const Address& address, Deadlines
     return std::unexpected(Failure{Failure::Kind::kLost, "", tidy(said, address.secrets), false});
   }
   inside->socket = ::fcntl(inside->connection->sock(), F_DUPFD_CLOEXEC, 0);
-  if (inside->socket < 0) return std::unexpected(inside->lose("no descriptor is left"));
+  if (inside->socket < 0) return std::unexpected(inside->lose("out of file descriptors"));
   std::unique_ptr<Session> session(new Session(std::move(inside)));
   const auto backend = session->run({"", "select pg_catalog.pg_backend_pid()"}, {});
   if (!backend) return std::unexpected(backend.error());
@@ -310,7 +311,7 @@ Answer<std::unique_ptr<Session>> Session::open(const Address& address, Deadlines
 Answer<Rows> Session::run(const Statement& statement, const std::vector<std::string>& texts, const std::string* blob) {
   return inside_->guarded(inside_->address.timeout, [&] {
     pqxx::connection& connection = *inside_->connection;
-    // Through a pooler a prepared statement would stay on somebody else's session.
+    // Through a pooler, a prepared statement would remain on a server connection that other clients use.
     const bool prepares = !statement.name.empty() && !inside_->pooled;
     if (prepares && !inside_->prepared.contains(statement.name)) {
       connection.prepare(statement.name, statement.sql);
@@ -333,7 +334,7 @@ Answer<Rows> Session::script(const std::string& sql, std::chrono::seconds timeou
 
 Answer<void> Session::listen(const std::string& channel, std::function<void(const std::string&)> hear) {
   const auto heard = inside_->guarded(inside_->address.timeout, [&] {
-    inside_->ear = std::make_unique<Ear>(*inside_->connection, channel, std::move(hear));
+    inside_->listener = std::make_unique<Listener>(*inside_->connection, channel, std::move(hear));
     return true;
   });
   if (!heard) return std::unexpected(heard.error());
@@ -341,7 +342,7 @@ Answer<void> Session::listen(const std::string& channel, std::function<void(cons
 }
 
 Answer<void> Session::wait(int interrupt, std::chrono::milliseconds at_most) {
-  if (inside_->lost) return std::unexpected(inside_->lose("the connection was lost before"));
+  if (inside_->lost) return std::unexpected(inside_->lose("the connection was already lost"));
   pollfd both[] = {{inside_->socket, POLLIN, 0}, {interrupt, POLLIN, 0}};
   if (::poll(both, 2, static_cast<int>(at_most.count())) < 0 && errno != EINTR)
     return std::unexpected(inside_->lose("poll failed"));
@@ -349,7 +350,7 @@ Answer<void> Session::wait(int interrupt, std::chrono::milliseconds at_most) {
   const auto heard = inside_->guarded(inside_->address.timeout, [&] { return inside_->connection->get_notifs(); });
   if (!heard) return std::unexpected(heard.error());
   if (*heard > 0) return {};
-  // libpqxx finds no notifications on a dead connection, too.
+  // libpqxx also reports no notifications on a dead connection.
   const auto there = run({"", "select 1"}, {});
   if (!there) return std::unexpected(there.error());
   return {};

@@ -1,9 +1,8 @@
-// postgres_session.h - one connection to PostgreSQL, and all that the store uses of libpqxx.
+// postgres_session.h - one connection to PostgreSQL, and the store's only use of libpqxx.
 //
-// libpqxx 6 reconnects by itself after a lost connection, and waits for an answer for ever. Here neither happens: a
-// session that lost its connection stays lost, and a Deadlines cuts the connection of a statement that takes too long,
-// so a server that stands still looks like one that is gone. Exceptions end here. No error holds the password. A
-// session is used by one thread at a time.
+// libpqxx 6 reconnects silently and waits forever for a response. A Session does neither: once its connection is lost
+// it stays lost, and Deadlines shuts down the socket of a statement that takes too long, so a hung server looks like a
+// lost connection. No exception escapes, and no error contains the password. Use a session from one thread at a time.
 #pragma once
 
 #include <chrono>
@@ -23,26 +22,27 @@ namespace syzygy::pg {
 
 using Steady = std::chrono::steady_clock::time_point;
 
-// A store's URL, taken apart by libpq itself. Each reading is a user of its own.
+// A parsed store URL. Each read_address() call generates a new handle, and so counts as a separate user of the store.
 struct Address {
-  std::vector<std::pair<std::string, std::string>> keywords;  // libpq's, the password among them
+  std::vector<std::pair<std::string, std::string>> keywords;  // for libpq; includes the password
   std::vector<std::string> secrets;
-  std::string place;  // "postgresql://db:5432/orders?schema=syzygy", for people
+  std::string place;  // for display: "postgresql://db:5432/orders?schema=syzygy"
   std::string schema = "syzygy";
   bool schema_given = false;        // ?schema=NAME
-  std::string handle;               // random: tells the users of one schema apart, also in pg_stat_activity
-  std::chrono::seconds timeout{5};  // of a statement, and of connecting
+  std::string handle;               // random; identifies this user of the schema, also in pg_stat_activity
+  std::chrono::seconds timeout{5};  // for each statement and for connecting
 
   void use_schema(const std::string& other);
-  // The application_name of its sessions: how the users of one store know each other. It begins with name_prefix(), and
-  // is as long as the server keeps it.
+  // The sessions' application_name, by which the users of a store detect each other. It starts with name_prefix() and
+  // is truncated to the server's limit.
   [[nodiscard]] std::string name() const;
 };
 std::string name_prefix(const std::string& schema);
 // Errors: kInvalidArgument STORE_ADDRESS_INVALID.
 Result<Address> read_address(std::string_view url);
 
-// Shuts down the sockets of statements that are not over in time, on a thread of its own. It may be shared.
+// Shuts down the sockets of statements that exceed their deadline. Runs its own thread; sessions may share one
+// instance.
 class Deadlines {
  public:
   Deadlines();
@@ -50,11 +50,11 @@ class Deadlines {
   Deadlines(const Deadlines&) = delete;
   Deadlines& operator=(const Deadlines&) = delete;
 
-  // As long as it lives, `socket` is shut down at `when`. The socket must not be closed before.
   struct Socket {
     int socket = -1;
     bool cut = false;
   };
+  // Shuts down `socket` at `when`, unless it is destroyed first. The socket must stay open while the Watch exists.
   class Watch {
    public:
     Watch(Deadlines& deadlines, int socket, Steady when);
@@ -73,20 +73,20 @@ class Deadlines {
   std::mutex mutex_;
   std::condition_variable woken_;
   std::multimap<Steady, Socket> sockets_;
-  Steady looks_at_ = Steady::max();  // the thread, at the latest
+  Steady looks_at_ = Steady::max();  // when the thread next wakes up
   bool stop_ = false;
   std::thread thread_;
 };
 
 struct Failure {
   enum class Kind {
-    kLost,     // there is no connection (any more): whether the statement took effect is not known
-    kRefused,  // the server said no, and nothing happened
+    kLost,     // no connection, or it was lost: the statement's outcome is unknown
+    kRefused,  // the server returned an error; nothing was changed
   };
   Kind kind = Kind::kLost;
-  std::string state;  // SQLSTATE, where it is known
-  std::string words;  // the server's or libpq's, one line, without secrets
-  bool late = false;  // lost because there was no answer in time
+  std::string state;  // SQLSTATE, if known
+  std::string words;  // the server's or libpq's message, on one line, without secrets
+  bool late = false;  // lost because of a timeout
 };
 template <class T>
 using Answer = std::expected<T, Failure>;
@@ -94,7 +94,7 @@ using Answer = std::expected<T, Failure>;
 using Row = std::vector<std::string>;  // NULL reads as ""
 using Rows = std::vector<Row>;
 
-// A statement that a session may prepare under its name, where no pooler stands between.
+// A statement that a session prepares under `name`, unless the name is empty or the session is pooled.
 struct Statement {
   std::string name;
   std::string sql;
@@ -113,15 +113,15 @@ class Session {
   // Several statements without parameters, as one transaction.
   Answer<Rows> script(const std::string& sql, std::chrono::seconds timeout);
 
-  // From now on notifications of `channel` go to `hear`, on the thread that calls wait().
+  // Subscribes to `channel`. `hear` runs on the thread that calls wait().
   Answer<void> listen(const std::string& channel, std::function<void(const std::string& payload)> hear);
-  // Waits until notifications were heard, `interrupt` became readable, or the time is over. A connection that brings
-  // nothing in that time is asked whether it is still there.
+  // Waits until notifications arrive, `interrupt` becomes readable, or the time is up. If nothing arrived, checks that
+  // the connection is alive.
   Answer<void> wait(int interrupt, std::chrono::milliseconds at_most);
 
-  // False: the server has ended it, or it says something that nobody asked for. For a session that was idle.
+  // Whether an idle session is reusable: false if the server has closed it or sent unsolicited data.
   [[nodiscard]] bool quiet() const;
-  // A pooler stands between: it answers the connection itself, and lends its own sessions.
+  // Whether the connection goes through a pooler.
   [[nodiscard]] bool pooled() const;
   [[nodiscard]] int server_version() const;  // 150018
 

@@ -17,13 +17,13 @@
 namespace syzygy {
 namespace {
 
-// What stands before the epoch in its key: how the keys are laid out.
+// The version of the key layout, stored as a prefix of the epoch.
 constexpr std::string_view kFormat = "1:";
 constexpr std::size_t kEpochDigits = 32;
-// Redis closes a connection whose command is beyond a gibibyte; far below, so that one commit never stops the server
-// for long.
+// Redis closes the connection on a command above 1 GiB. Stay well below that, so that one commit never blocks the
+// server for long.
 constexpr std::size_t kCommitBytesMax = 256UZ << 20;
-// While it takes no writes: how soon to try one again.
+// How often to probe a server that rejects writes.
 constexpr Duration kLookAgain{500};
 
 std::string sha1_of(std::string_view text) {
@@ -44,7 +44,7 @@ std::optional<std::uint64_t> number_of(std::string_view text) {
   return number;
 }
 
-// The least key that sorts after all that start with `prefix`, as ZRANGEBYLEX has it.
+// The least key that sorts after all keys that start with `prefix`, in ZRANGEBYLEX syntax.
 std::string lex_end(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && end.back() == '\xff') end.pop_back();
@@ -53,8 +53,8 @@ std::string lex_end(std::string_view prefix) {
   return "(" + end;
 }
 
-// Once the store is open, a server that asks for another password is one that does not answer: whoever asked the daemon
-// must not take it for a word about his own.
+// After startup, report authentication and configuration errors as an outage. Otherwise the daemon's clients would
+// mistake them for a problem with their own credentials.
 Error while_running(Error error) {
   switch (error.code) {
     case ErrorCode::kUnauthenticated:
@@ -70,14 +70,14 @@ Error while_running(Error error) {
 
 std::unexpected<Error> failed(Error error) { return std::unexpected(while_running(std::move(error))); }
 
-// A record's version and bytes; nullopt: they are not ours.
+// Parses a record's version and bytes. Nullopt if this store did not write them.
 std::optional<Loaded> loaded_of(const redisReply& record) {
   auto version = redis_version_of(text_of(*record.element[0]));
   if (!version || !is_text(*record.element[1])) return std::nullopt;
   return Loaded{*std::move(version), std::string(text_of(*record.element[1]))};
 }
 
-// The value of one setting in a reply to CONFIG GET; nullopt: it is not told.
+// The value in a CONFIG GET reply; nullopt if the server did not return one.
 std::optional<std::string> setting_of(const redisReply& reply) {
   if (reply.type != REDIS_REPLY_ARRAY || reply.elements != 2) return std::nullopt;
   return std::string(text_of(*reply.element[1]));
@@ -126,7 +126,7 @@ Result<std::unique_ptr<RedisStore>> RedisStore::open(const RedisUrl& url) {
   return store;
 }
 
-// What may cost us what was acknowledged. An evicting policy is refused.
+// Checks for settings that can lose acknowledged writes. Rejects a policy that evicts the store's keys.
 Result<std::vector<StoreFinding>> RedisStore::check_server() {
   const RedisUrl& url = route_->url();
   const RedisServer server = route_->server();
@@ -158,41 +158,41 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
     if (!url.allow_eviction) {
       return failure(
           ErrorCode::kFailedPrecondition, "STORE_EVICTS",
-          fmt::format("Redis at {} has maxmemory-policy {}: it throws away any key when memory is short, also "
-                      "rounds that are under way. Set maxmemory-policy noeviction, use another Redis, or "
-                      "accept it with ?allow-eviction=true.",
+          fmt::format("Redis at {} has maxmemory-policy {}, so it can evict active rounds when memory is low. Set "
+                      "maxmemory-policy noeviction, use another Redis, or accept the risk with ?allow-eviction=true.",
                       where, printable(policy, 40)),
           {{"server", where}, {"maxmemory-policy", policy}});
     }
-    warn("eviction", fmt::format("Redis at {} may evict rounds that are under way (maxmemory-policy {}); it was told "
-                                 "to be accepted with allow-eviction=true.",
-                                 where, printable(policy, 40)));
+    warn(
+        "eviction",
+        fmt::format("Redis at {} may evict active rounds (maxmemory-policy {}); allow-eviction=true accepts this risk.",
+                    where, printable(policy, 40)));
   } else {
-    good("eviction", fmt::format("maxmemory-policy {}: it throws nothing of ours away", printable(policy, 40)));
+    good("eviction", fmt::format("maxmemory-policy {}: the store's keys are never evicted", printable(policy, 40)));
   }
   if (!append_only) {
-    warn("durability", fmt::format("Redis at {} writes no append-only file: what it acknowledged since its last "
-                                   "snapshot is lost when it stops. Set appendonly yes and appendfsync always.",
+    warn("durability", fmt::format("Redis at {} has no append-only file: writes since its last snapshot are lost when "
+                                   "it stops. Set appendonly yes and appendfsync always.",
                                    where));
   } else if (!sync) {
-    warn("durability", fmt::format("Redis at {} does not tell its appendfsync. With any other than always, what it "
-                                   "acknowledged in the last second may be lost when its machine fails.",
+    warn("durability", fmt::format("Redis at {} does not report its appendfsync setting. Unless it is always, the last "
+                                   "second of writes may be lost if its machine fails.",
                                    where));
   } else if (*sync != "always") {
-    warn("durability", fmt::format("Redis at {} has appendfsync {}: what it acknowledged in the last second may be "
-                                   "lost when its machine fails. Set appendfsync always.",
+    warn("durability", fmt::format("Redis at {} has appendfsync {}: the last second of writes may be lost if its "
+                                   "machine fails. Set appendfsync always.",
                                    where, printable(*sync, 20)));
   } else {
     good("durability", "appendonly yes, appendfsync always");
   }
   if (server.replicas > 0 || server.cluster || url.sentinel) {
     warn("replication",
-         fmt::format("Redis at {} copies to its replicas after it has answered: a failover may lose what was "
-                     "acknowledged just before. Then nothing is applied twice (the fence in the target sees to that), "
-                     "but rounds may have to gather again. {}",
+         fmt::format("Redis at {} replicates asynchronously: a failover may lose the latest writes. The fence in the "
+                     "target database still prevents a plan from being applied twice, but parties may have to join "
+                     "their rounds again. {}",
                      where,
-                     url.wait_replicas > 0 ? "wait-replicas makes that rarer."
-                                           : "?wait-replicas=1 and min-replicas-to-write make that rarer."));
+                     url.wait_replicas > 0 ? "wait-replicas reduces this risk."
+                                           : "?wait-replicas=1 and min-replicas-to-write reduce this risk."));
   } else {
     good("replication", "none: the server's disk is the only copy");
   }
@@ -220,7 +220,7 @@ Result<std::vector<StoreFinding>> RedisStore::examine() {
   return found;
 }
 
-// By the names of the connections that the server has.
+// Detects other daemons by their connection names.
 Result<std::vector<std::string>> RedisStore::others() {
   const std::vector<RedisCommand> commands = {{"CLIENT", "LIST"}};
   auto replies = read(commands);
@@ -255,8 +255,8 @@ Result<void> RedisStore::live_as(const std::string& epoch) {
   return learn_epoch(text_of(*replies->back()));
 }
 
-// One of everything that a commit does, on keys of its own: what its user may not do must show now, and not in the
-// middle of a commit.
+// Runs every command of a commit on scratch keys, so that a missing permission is found now and not in the middle of a
+// commit.
 Result<void> RedisStore::check_permissions() {
   const std::vector<std::string> keys = {key_of("probe:counter"), key_of("probe:record"), key_of("probe:history"),
                                          key_of("probe:index")};
@@ -271,9 +271,9 @@ Result<void> RedisStore::check_permissions() {
   return {};
 }
 
-// ---- words ----
+// ---- keys and commands ----
 
-// In a cluster the part in braces alone decides on which node a key is.
+// In a cluster, the hash tag in braces alone determines a key's node.
 std::string RedisStore::key_of(std::string_view kind, std::string_view key) const {
   std::string name = "{" + route_->url().prefix + "}:";
   name += kind;
@@ -285,17 +285,16 @@ std::string RedisStore::key_of(std::string_view kind, std::string_view key) cons
 }
 
 Error RedisStore::foreign(std::string_view key) const {
-  return Error{
-      ErrorCode::kDataLoss,
-      "STORE_FOREIGN",
-      fmt::format("What Redis at {} has for record '{}' was not written by this store. Restore it from a backup, "
-                  "or choose another prefix: --store redis://HOST/?prefix=NAME.",
-                  route_->where(), printable(key)),
-      {{"key", printable(key)}},
-      std::nullopt};
+  return Error{ErrorCode::kDataLoss,
+               "STORE_FOREIGN",
+               fmt::format("The data in Redis at {} for record '{}' was not written by this store. Restore it from a "
+                           "backup, or choose another prefix with --store redis://HOST/?prefix=NAME.",
+                           route_->where(), printable(key)),
+               {{"key", printable(key)}},
+               std::nullopt};
 }
 
-// Replies without any error among them.
+// Runs repeatable commands. Fails if any reply is an error.
 Result<RedisStore::Replies> RedisStore::read(std::span<const RedisCommand> commands) {
   if (unconfirmed_) {
     if (auto confirmed = confirm_replicas(); !confirmed) return std::unexpected(std::move(confirmed.error()));
@@ -307,7 +306,7 @@ Result<RedisStore::Replies> RedisStore::read(std::span<const RedisCommand> comma
   return *std::move(replies);
 }
 
-// By its hash; with its text where the server does not have it: a new one, or one that lost it.
+// Runs a script by its hash, and sends its text if the server has not cached it.
 std::expected<RedisReply, RedisRoute::Failed> RedisStore::run(const char* script, std::span<const std::string> keys,
                                                               std::span<const std::string_view> arguments,
                                                               bool repeatable) {
@@ -333,7 +332,7 @@ std::string RedisStore::epoch() const {
   return epoch_;
 }
 
-// `value`: of the key that has it; empty: this store was never used, or somebody emptied it.
+// `value` is that of the epoch key; empty if the store is new or was flushed.
 Result<void> RedisStore::learn_epoch(std::string_view value) {
   std::string text(value);
   if (text.empty()) {
@@ -356,26 +355,26 @@ Result<void> RedisStore::learn_epoch(std::string_view value) {
   const auto format = number_of(std::string_view(text).substr(0, colon));
   if (colon == std::string::npos || !format) return std::unexpected(foreign("epoch"));
   return failure(ErrorCode::kDataLoss, "STORE_NEWER",
-                 fmt::format("The store in Redis at {} is of version {}, written by a newer syzygyd; this one knows 1. "
-                             "Run the newer syzygyd.",
+                 fmt::format("The store in Redis at {} has version {} and was written by a newer syzygyd; this one "
+                             "supports version 1. Run the newer syzygyd.",
                              route_->where(), *format),
                  {{"version", std::to_string(*format)}});
 }
 
-// Returns what it was when the server said so.
+// Returns the time in the server's reply.
 Result<Instant> RedisStore::learn_time(const redisReply& seconds, const redisReply& micros, Duration sent) {
   const auto s = number_of(text_of(seconds));
   const auto us = number_of(text_of(micros));
-  if (!s || !us) return std::unexpected(redis_error("TIME is not understood", route_->where()));
+  if (!s || !us) return std::unexpected(redis_error("unexpected reply to TIME", route_->where()));
   const Instant told{static_cast<std::int64_t>(*s * 1'000 + *us / 1'000)};
   clock_.learn(told, sent, ServerClock::boot());
   return told;
 }
 
-// The answers to TIME, and to GET of the epoch.
+// Processes the replies to TIME and to GET of the epoch.
 Result<Instant> RedisStore::learn(const redisReply& time, const redisReply& epoch, Duration sent) {
   if (time.type != REDIS_REPLY_ARRAY || time.elements != 2)
-    return std::unexpected(redis_error("TIME is not understood", route_->where()));
+    return std::unexpected(redis_error("unexpected reply to TIME", route_->where()));
   auto told = learn_time(*time.element[0], *time.element[1], sent);
   if (auto learned = learn_epoch(text_of(epoch)); told && !learned) return std::unexpected(std::move(learned.error()));
   return told;
@@ -399,7 +398,7 @@ std::string RedisStore::describe() const {
 
 // ---- reading ----
 
-// The epoch is read along with everything: a store that was emptied is noticed by whoever looks first.
+// Reads include the epoch, so the first read after a flush detects it.
 Result<std::optional<Loaded>> RedisStore::load(const std::string& key) {
   const std::string epoch_key = key_of("epoch");
   const std::string record_key = key_of("record", key);
@@ -425,7 +424,7 @@ Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::strin
   const std::string_view from = after.empty() && prefix.empty() ? "-" : std::string_view(lowest);
   const std::string index = key_of("index");
   const std::string epoch = key_of("epoch");
-  // The epoch is read last: where the store is emptied in between, that is noticed now.
+  // Read the epoch last, to detect a flush between the commands.
   const std::vector<RedisCommand> which = {
       {"ZRANGEBYLEX", index, from, highest, "LIMIT", "0", count}, {"TIME"}, {"GET", epoch}};
   Duration sent = ServerClock::boot();
@@ -453,7 +452,7 @@ Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::strin
   if (!learned) return failed(std::move(learned.error()));
   for (std::size_t i = 0; i < keys.elements; ++i) {
     const redisReply& reply = *(*read_versions)[i];
-    if (!is_text(reply)) continue;  // evicted, where somebody allowed that
+    if (!is_text(reply)) continue;  // evicted (allow-eviction=true)
     const std::string key(text_of(*keys.element[i]));
     auto version = redis_version_of(text_of(reply));
     if (!version) return failed(foreign(key));
@@ -488,7 +487,7 @@ Result<std::vector<HistoryRow>> RedisStore::history(const std::string& key, std:
 }
 
 Result<Instant> RedisStore::now() {
-  look_whether_it_takes_writes();
+  recheck_writable();
   if (const auto known = clock_.now()) return *known;
   const std::string epoch_key = key_of("epoch");
   const std::vector<RedisCommand> commands = {{"TIME"}, {"GET", epoch_key}};
@@ -502,7 +501,7 @@ Result<Instant> RedisStore::now() {
 
 // ---- committing ----
 
-// What a commit of ours left unconfirmed: a write after it that enough replicas have says that they have it too.
+// Confirms earlier commits: replicas that have a later write have those too.
 Result<void> RedisStore::confirm_replicas() {
   const RedisUrl& url = route_->url();
   const std::string key = key_of("confirm");
@@ -517,11 +516,10 @@ Result<void> RedisStore::confirm_replicas() {
     unconfirmed_ = false;
     return {};
   }
-  return failure(
-      ErrorCode::kUnavailable, "STORE_TOO_FEW_REPLICAS",
-      fmt::format("Redis at {} has {} replicas that keep up, and wait-replicas demands {}. Bring the replicas "
-                  "back, or lower wait-replicas.",
-                  route_->where(), replies->back()->integer, url.wait_replicas));
+  return failure(ErrorCode::kUnavailable, "STORE_TOO_FEW_REPLICAS",
+                 fmt::format("Redis at {} has {} up-to-date replicas, but wait-replicas requires {}. Restore the "
+                             "replicas, or lower wait-replicas.",
+                             route_->where(), replies->back()->integer, url.wait_replicas));
 }
 
 Result<std::vector<CommitResult>> RedisStore::commit(std::span<const Change> changes) {
@@ -538,8 +536,8 @@ Result<std::vector<CommitResult>> RedisStore::commit(std::span<const Change> cha
   return results;
 }
 
-// A read shows nothing of it, and where nobody writes, nobody else would notice that it is over.
-void RedisStore::look_whether_it_takes_writes() {
+// Probes with a write: reads do not show whether writes work again, so an idle daemon would never notice.
+void RedisStore::recheck_writable() {
   {
     const std::lock_guard lock(refusal_mutex_);
     if (refusal_.empty() || ServerClock::boot() < look_at_) return;
@@ -565,7 +563,7 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
 
   const std::string epoch = this->epoch();
   std::vector<std::string> keys = {key_of("epoch"), key_of("counter"), key_of("index")};
-  std::vector<std::string> words;  // what the arguments show, where nobody else keeps it
+  std::vector<std::string> words;  // owns the arguments that have no other owner
   words.reserve(4 + 6 * changes.size());
   std::vector<std::string_view> arguments;
   std::size_t bytes = 0;
@@ -599,9 +597,10 @@ Result<std::vector<CommitResult>> RedisStore::send(std::span<const Change> chang
     }
   }
   if (bytes > kCommitBytesMax) {
-    return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
-                   fmt::format("{} changes of together more than {} MiB were not stored: commit fewer at a time.",
-                               changes.size(), kCommitBytesMax >> 20));
+    return failure(
+        ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
+        fmt::format("{} changes were not stored because their total size exceeds {} MiB. Commit fewer at a time.",
+                    changes.size(), kCommitBytesMax >> 20));
   }
 
   const Duration sent = ServerClock::boot();

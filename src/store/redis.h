@@ -1,14 +1,13 @@
-// redis.h - a store in Redis 6.2 or later, alone, behind sentinels, or in a cluster; several daemons share it.
+// redis.h - a store in Redis 6.2 or later (standalone, Sentinel or Cluster), shared by several daemons.
 //
-// All keys of a store share one hash tag, "{syzygy}", so also in a cluster they are on one node at a time. That is what
-// makes a commit of several records one atomic script in one round trip, a scan a range of one index, one clock the
-// judge of all leases; and it makes the store go back in time as a whole, with its epoch, and never in part. What
-// Redis acknowledged may be lost in a failover; the fence in the target carries safety then, and lineage() tells the
-// engine to suspect it.
+// All keys of a store share one hash tag, "{syzygy}", so they are on a single node even in a cluster. A commit of
+// several records is therefore one atomic script, a scan reads one index, one clock decides all leases, and the store
+// can only be rolled back as a whole, with its epoch. A failover may lose acknowledged writes: the fence in the target
+// database then preserves safety, and lineage() warns the engine.
 //
-// Time is the server's, and every answer brings it: see server_clock.h. A commit whose connection breaks or falls
-// silent is kUnknown. A commit that meets another epoch than it was made for (FLUSHALL) is a conflict of every change:
-// load, and look. Every call ends within the URL's timeout.
+// Time is the server's, and every response carries it: see server_clock.h. A commit whose connection breaks or times
+// out is kUnknown. If the epoch has changed (FLUSHALL), every change of the commit is a conflict, and the caller
+// reloads. Every call returns within the URL's timeout.
 #pragma once
 
 #include <atomic>
@@ -25,10 +24,10 @@ namespace syzygy {
 
 class RedisStore final : public Store {
  public:
-  // Finds the server, checks that it can be relied on, and makes an empty store where there is none yet. Errors, beside
-  // those of redis_replies.h and RedisRoute::make:
+  // Finds the server, checks its configuration, and creates the store if necessary. Errors, in addition to those of
+  // redis_replies.h and RedisRoute::make:
   //   kFailedPrecondition STORE_EVICTS (maxmemory-policy), STORE_TOO_OLD (before Redis 6.2), STORE_TLS
-  //   kDataLoss STORE_NEWER, STORE_FOREIGN (the keys are somebody else's)
+  //   kDataLoss STORE_NEWER, STORE_FOREIGN (the keys belong to another program)
   static Result<std::unique_ptr<RedisStore>> open(const RedisUrl& url);
 
   ~RedisStore() override;
@@ -65,24 +64,24 @@ class RedisStore final : public Store {
                                                     std::span<const std::string_view> arguments, bool repeatable);
   Result<void> confirm_replicas();
   Result<std::vector<CommitResult>> send(std::span<const Change> changes);
-  void look_whether_it_takes_writes();
+  void recheck_writable();
   [[nodiscard]] std::string key_of(std::string_view kind, std::string_view key = {}) const;
   Error foreign(std::string_view key) const;
 
   const std::unique_ptr<RedisRoute> route_;
-  std::vector<StoreFinding> findings_;  // of when it was opened
+  std::vector<StoreFinding> findings_;  // from open()
 
   ServerClock clock_;
   mutable std::mutex epoch_mutex_;
   std::string epoch_;
-  std::atomic<bool> unconfirmed_ = false;  // some commit has not reached wait_replicas replicas, as far as is known
+  std::atomic<bool> unconfirmed_ = false;  // a commit is not yet known to be on wait_replicas replicas
 
   mutable std::mutex refusal_mutex_;  // guards what follows
-  std::string refusal_;               // what the last write was answered, where it was refused
-  Duration look_at_{0};               // when to try another one, of ServerClock::boot()
+  std::string refusal_;               // the error of the last write, if it was rejected
+  Duration look_at_{0};               // when to probe again, in ServerClock::boot() time
 
   std::mutex hints_mutex_;
-  std::unique_ptr<RedisHints> hints_;  // from the first watch() on
+  std::unique_ptr<RedisHints> hints_;  // created by the first watch()
 };
 
 }  // namespace syzygy

@@ -29,7 +29,7 @@ using asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr std::size_t kChunk = 64UZ << 10;
-// A reply is a few records at most; a server that sends more for one answer is none of ours.
+// A reply holds a few records at most, so a larger one does not come from this store.
 constexpr std::size_t kReplyBytesMax = 1UZ << 30;
 
 class Tls final : public RedisTls {
@@ -38,10 +38,10 @@ class Tls final : public RedisTls {
 };
 
 std::unexpected<Error> bad_file(const char* option, const std::string& file, const error_code& error) {
-  return failure(ErrorCode::kInvalidArgument, "STORE_TLS_INVALID",
-                 fmt::format("--store: the file {} of its option '{}' cannot be used: {}.", printable(file, 400),
-                             option, error.message()),
-                 {{"path", file}});
+  return failure(
+      ErrorCode::kInvalidArgument, "STORE_TLS_INVALID",
+      fmt::format("--store: cannot use the file {} of option '{}': {}.", printable(file, 400), option, error.message()),
+      {{"path", file}});
 }
 
 struct FreeReader {
@@ -94,15 +94,15 @@ struct RedisConnection::Stream {
   std::unique_ptr<redisReader, FreeReader> reader{redisReaderCreate()};
   std::array<char, kChunk> chunk{};
   std::size_t fed = 0;   // since the last whole reply
-  bool reading = false;  // a read is under way
-  bool arrived = false;  // one has ended, and what it brought was not looked at yet
+  bool reading = false;  // a read is in progress
+  bool arrived = false;  // a read has finished and its data is not yet processed
   std::size_t got = 0;
   error_code read_error;
 
   Stream(RedisEndpoint e, std::shared_ptr<RedisTls> t, std::string name)
       : endpoint(std::move(e)), tls(std::move(t)), tls_name(std::move(name)) {}
 
-  // Runs until `done`, the deadline, or cancel(). False: it is not done.
+  // Runs until `done`, the deadline or cancel(). Returns `done`.
   bool run(const bool& done, RedisDeadline deadline) {
     context.restart();
     while (!done && !cancelled) {
@@ -111,7 +111,7 @@ struct RedisConnection::Stream {
     return done;
   }
 
-  // Ends what is under way; its handlers, which use our members, have run when this returns.
+  // Cancels pending operations and runs their handlers, which use our members, before returning.
   void close() {
     broken = true;
     error_code ignored;
@@ -121,7 +121,7 @@ struct RedisConnection::Stream {
     context.run();
   }
 
-  // One asynchronous operation, as a call. `start` gets a handler for (error_code).
+  // Runs one asynchronous operation to completion. `start` receives a handler that takes an error_code.
   template <class Start>
   Result<void> perform(Start start, const char* doing, RedisDeadline deadline) {
     bool done = false;
@@ -132,8 +132,9 @@ struct RedisConnection::Stream {
     });
     if (!run(done, deadline)) {
       close();
-      return std::unexpected(unavailable(where, cancelled ? "is not asked any more: the store is being closed"
-                                                          : "does not answer: it may be down, stopped, or cut off"));
+      return std::unexpected(unavailable(where, cancelled
+                                                    ? "is no longer in use: the store is closing"
+                                                    : "is not responding. Check that it is running and reachable"));
     }
     if (error) {
       close();
@@ -169,7 +170,7 @@ Result<void> RedisConnection::Stream::connect(RedisDeadline deadline) {
                                    handler(error);
                                  });
         },
-        "has a name that cannot be resolved", deadline);
+        "has a host name that cannot be resolved", deadline);
     if (!resolved) return resolved;
     auto connected = perform(
         [&](auto handler) {
@@ -201,7 +202,8 @@ Result<void> RedisConnection::Stream::secure(RedisDeadline deadline) {
   });
   if (!run(done, deadline)) {
     close();
-    return std::unexpected(unavailable(where, "does not answer the TLS handshake: it may be down, or speak no TLS"));
+    return std::unexpected(
+        unavailable(where, "is not responding to the TLS handshake. Check that it is running and has TLS enabled"));
   }
   if (!error) return {};
   const long verified = SSL_get_verify_result(secured->native_handle());
@@ -209,9 +211,9 @@ Result<void> RedisConnection::Stream::secure(RedisDeadline deadline) {
   const std::string why = verified != X509_V_OK ? X509_verify_cert_error_string(verified) : error.message();
   return failure(
       ErrorCode::kFailedPrecondition, "STORE_TLS",
-      fmt::format("The TLS handshake with Redis at {} failed: {}. Its certificate must be for '{}' (or "
-                  "?tls-name=NAME) and signed by a CA that is trusted here (?ca=FILE); a server that asks for "
-                  "a certificate gets ?cert=FILE&key=FILE; one without TLS is redis://.",
+      fmt::format("The TLS handshake with Redis at {} failed: {}. Its certificate must be valid for '{}' (override "
+                  "with ?tls-name=NAME) and signed by a trusted CA (?ca=FILE). If the server requires a client "
+                  "certificate, add ?cert=FILE&key=FILE. If it does not use TLS, use redis://.",
                   where, printable(why, 200), printable(name, 255)),
       {{"server", where}});
 }
@@ -234,11 +236,11 @@ std::expected<void, RedisConnection::Lost> RedisConnection::Stream::send(const s
   const bool in_time = run(done, deadline);
   if (in_time && !error) return {};
   close();
-  // TLS counts a record once all of it has left: a part of it may have gone before.
+  // TLS counts only complete records, so part of one may have been sent although `sent` is 0.
   return std::unexpected(
       Lost{.sent = secured.has_value() || sent > 0,
-           .error = unavailable(where, in_time ? fmt::format("ended the connection ({})", error.message())
-                                               : "takes no more data: it may be stopped, or cut off")});
+           .error = unavailable(where, in_time ? fmt::format("closed the connection ({})", error.message())
+                                               : "is not accepting data. Check that it is running and reachable")});
 }
 
 void RedisConnection::Stream::start_reading() {
@@ -256,14 +258,14 @@ void RedisConnection::Stream::start_reading() {
   }
 }
 
-// Null: not a whole reply yet.
+// Returns null if the reply is incomplete.
 Result<RedisReply> RedisConnection::Stream::parse() {
   void* reply = nullptr;
   if (redisReaderGetReply(reader.get(), &reply) != REDIS_OK) {
     const std::string what = reader->errstr;
     close();
     return std::unexpected(unavailable(
-        where, fmt::format("does not speak Redis' protocol ({}). Is this the right port", printable(what, 100))));
+        where, fmt::format("does not speak the Redis protocol ({}). Check the port", printable(what, 100))));
   }
   if (reply != nullptr) fed = 0;
   return RedisReply(static_cast<redisReply*>(reply));
@@ -272,8 +274,9 @@ Result<RedisReply> RedisConnection::Stream::parse() {
 Error RedisConnection::Stream::read_failed() const {
   if (read_error == asio::error::eof || read_error == asio::ssl::error::stream_truncated ||
       read_error == asio::error::connection_reset)
-    return unavailable(where, tls ? "ended the connection" : "ended the connection; one that speaks TLS is rediss://");
-  return unavailable(where, fmt::format("cannot be heard any more ({})", read_error.message()));
+    return unavailable(where,
+                       tls ? "closed the connection" : "closed the connection; if it requires TLS, use rediss://");
+  return unavailable(where, fmt::format("became unreachable during a read ({})", read_error.message()));
 }
 
 Result<RedisReply> RedisConnection::Stream::receive(RedisDeadline deadline) {
@@ -282,7 +285,7 @@ Result<RedisReply> RedisConnection::Stream::receive(RedisDeadline deadline) {
     if (!reply || *reply) return reply;
     if (fed > kReplyBytesMax) {
       close();
-      return std::unexpected(unavailable(where, "sent an answer of more than a gibibyte"));
+      return std::unexpected(unavailable(where, "sent a reply larger than 1 GiB"));
     }
     if (!reading && !arrived) start_reading();
     if (!run(arrived, deadline)) return nullptr;
@@ -321,7 +324,7 @@ std::expected<void, RedisConnection::Lost> RedisConnection::send(std::span<const
       return std::unexpected(Lost{.sent = false,
                                   .error = Error{ErrorCode::kResourceExhausted,
                                                  "STORE_OUT_OF_MEMORY",
-                                                 "There is no memory left for a command to Redis.",
+                                                 "Out of memory while building a Redis command.",
                                                  {},
                                                  std::nullopt}});
     }
@@ -341,8 +344,9 @@ std::expected<std::vector<RedisReply>, RedisConnection::Lost> RedisConnection::a
     if (!reply) return std::unexpected(Lost{.sent = true, .error = std::move(reply.error())});
     if (*reply == nullptr) {
       stream_->close();
-      return std::unexpected(Lost{
-          .sent = true, .error = unavailable(stream_->where, "does not answer: it may be down, stopped, or cut off")});
+      return std::unexpected(
+          Lost{.sent = true,
+               .error = unavailable(stream_->where, "is not responding. Check that it is running and reachable")});
     }
     if (is_farewell(**reply)) {
       stream_->close();
@@ -357,7 +361,7 @@ Result<RedisReply> RedisConnection::receive(RedisDeadline deadline) { return str
 
 void RedisConnection::cancel() {
   stream_->cancelled = true;
-  asio::post(stream_->context, [] {});  // wakes the call that runs
+  asio::post(stream_->context, [] {});  // wakes the current call
 }
 
 bool RedisConnection::reusable() const {

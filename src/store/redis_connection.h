@@ -1,9 +1,8 @@
-// redis_connection.h - one TCP or TLS connection to a Redis server, on which commands are pipelined.
+// redis_connection.h - one TCP or TLS connection to a Redis server, with pipelining.
 //
-// Every call has a deadline, and returns soon after it at the latest (only the system's resolver of names may take
-// longer). Once a call has failed the connection is over and is to be dropped: what the server did with the commands is
-// then not known, unless Lost says that none of them left this process. Threads: one at a time, but for cancel(), which
-// any thread may call.
+// Every call returns by its deadline or shortly after; only the system's name resolver may take longer. After a failed
+// call, discard the connection. The outcome of the commands is then unknown, unless Lost::sent is false. Threads: one
+// at a time, except that any thread may call cancel().
 #pragma once
 
 #include <chrono>
@@ -19,13 +18,13 @@
 
 namespace syzygy {
 
-using RedisCommand = std::vector<std::string_view>;  // its words; what they show must outlive the call
+using RedisCommand = std::vector<std::string_view>;  // the viewed strings must outlive the call
 using RedisDeadline = std::chrono::steady_clock::time_point;
 
-// Certificates and keys, as their files were when it was made.
+// Certificates and keys, read from their files once, by make().
 class RedisTls {
  public:
-  // Null where the URL asks for no TLS. Error: kInvalidArgument STORE_TLS_INVALID, a file that cannot be used.
+  // Returns null if the URL does not use TLS. Errors: kInvalidArgument STORE_TLS_INVALID for an unusable file.
   static Result<std::shared_ptr<RedisTls>> make(const RedisUrl& url);
   virtual ~RedisTls() = default;
 };
@@ -44,21 +43,19 @@ class RedisConnection {
 
   Result<void> connect(RedisDeadline deadline);
 
-  // Sends all, then reads one reply for each, in order; an error reply is a reply.
+  // Sends all commands, then reads one reply for each, in order. An error reply is not a failure of the call.
   std::expected<std::vector<RedisReply>, Lost> ask(std::span<const RedisCommand> commands, RedisDeadline deadline);
 
-  // Sends all and reads nothing: for a connection that is listened to with receive().
+  // Sends without reading, for a connection that is read with receive().
   std::expected<void, Lost> send(std::span<const RedisCommand> commands, RedisDeadline deadline);
 
-  // The next reply, whoever it is for; null when none came until the deadline: then, and only here, the connection
-  // lives on.
+  // Returns the next reply, or null at the deadline. This is the only timeout that leaves the connection usable.
   Result<RedisReply> receive(RedisDeadline deadline);
 
-  // The call that runs fails at once, and every later one.
+  // Makes the current call and all later calls fail immediately.
   void cancel();
 
-  // Whether nothing speaks against using it again: it is open, and the server has neither ended it nor said anything
-  // that nobody asked for.
+  // Whether the connection is open and the server has neither closed it nor sent unsolicited data.
   [[nodiscard]] bool reusable() const;
 
   [[nodiscard]] const RedisEndpoint& endpoint() const;

@@ -11,7 +11,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// How long silence is believed: then the server is asked whether it is there, and has as long again to answer.
+// After this long without a message, send PING, and allow as long again for the reply.
 constexpr std::chrono::milliseconds kSilence{2'000};
 constexpr std::chrono::milliseconds kPauseMin{50};
 constexpr std::chrono::milliseconds kPauseMax{2'000};
@@ -72,7 +72,7 @@ void RedisHints::run() {
   }
 }
 
-// Until the connection breaks, falls silent, or leads to one that is no longer the master.
+// Returns when the connection breaks or times out, or the server is no longer the master.
 void RedisHints::listen(RedisConnection& connection) {
   const std::vector<RedisCommand> subscribe = {{"SUBSCRIBE", channel_}};
   const auto subscribed = connection.ask(subscribe, route_.deadline());
@@ -91,7 +91,7 @@ void RedisHints::listen(RedisConnection& connection) {
       continue;
     }
     if (asked || !route_.still_there()) return;
-    // The answer comes among the messages: ask() would take one of those for it.
+    // The reply arrives among the messages, and ask() would mistake a message for it.
     const std::vector<RedisCommand> ping = {{"PING"}};
     if (!connection.send(ping, Clock::now() + kSilence)) return;
     asked = true;

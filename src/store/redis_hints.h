@@ -1,8 +1,8 @@
-// redis_hints.h - hears what other users of the store published: a thread with a connection of its own, which is made
-// again whenever it breaks. What is published while it is broken is lost: hints may be.
+// redis_hints.h - receives the hints that other users of the store publish, on its own thread and connection. It
+// reconnects after a failure; hints published meanwhile are lost, which store.h allows.
 //
-// A message is "HANDLE EPOCH:COUNTER:COMMIT KEY". Those of our own handle are not told. Threads: any; the hint runs on
-// the thread inside, and set() waits for one that runs.
+// A message is "HANDLE EPOCH:COUNTER:COMMIT KEY". Messages with our own handle are ignored. Threads: any. The callback
+// runs on the internal thread, and set() waits for a running callback.
 #pragma once
 
 #include <condition_variable>
@@ -17,14 +17,14 @@ namespace syzygy {
 
 class RedisHints {
  public:
-  // Hears `channel`, and tells `hint` from now on. The route must outlive it.
+  // Subscribes to `channel`. The route must outlive this object.
   RedisHints(RedisRoute& route, std::string channel, std::string handle);
-  ~RedisHints();  // ends the thread
+  ~RedisHints();  // joins the thread
   RedisHints(const RedisHints&) = delete;
   RedisHints& operator=(const RedisHints&) = delete;
 
   void set(Hint hint);
-  // Waits until it hears, so that what is published after that is not missed; gives up at the deadline.
+  // Waits until the subscription is active, so that later messages are not missed, or until the deadline.
   void wait_until_heard(RedisDeadline deadline);
 
  private:
@@ -42,7 +42,7 @@ class RedisHints {
 
   std::mutex mutex_;  // guards what follows
   std::condition_variable changed_;
-  std::shared_ptr<RedisConnection> connection_;  // while it is listened to
+  std::shared_ptr<RedisConnection> connection_;  // set while listening
   bool hears_ = false;
   bool stop_ = false;
 

@@ -22,43 +22,43 @@ struct Known {
 
 constexpr Known kKnown[] = {
     {"NOAUTH", ErrorCode::kUnauthenticated, "STORE_UNAUTHENTICATED",
-     "asks for a password. Put it in a file and name that, --store redis://USER@HOST/?password-file=FILE"},
+     "requires a password. Put it in a file and use --store redis://USER@HOST/?password-file=FILE"},
     {"WRONGPASS", ErrorCode::kUnauthenticated, "STORE_UNAUTHENTICATED",
-     "does not know this user with this password. Correct the user in --store, or what is in its password-file"},
+     "rejected the user name or password. Check the user in --store and the contents of its password-file"},
     {"NOPERM", ErrorCode::kPermissionDenied, "STORE_PERMISSION",
-     "does not let its user do what the store needs. docs/operating/redis.md has the ACL SETUSER line that does"},
-    {"LOADING", ErrorCode::kUnavailable, "STORE_LOADING",
-     "is still reading its data from disk. It answers when it is done"},
+     "denied a permission that the store needs. Run the ACL SETUSER command in docs/operating/redis.md"},
+    {"LOADING", ErrorCode::kUnavailable, "STORE_LOADING", "is still loading its data from disk. Wait for it to finish"},
     {"READONLY", ErrorCode::kUnavailable, "STORE_READ_ONLY",
-     "is a replica, which cannot be written. Name the master, or let sentinels find it: redis+sentinel://"},
+     "is a replica and is read-only. Point --store at the master, or use redis+sentinel:// to find it"},
     {"OOM", ErrorCode::kResourceExhausted, "STORE_FULL",
-     "has no memory left for a write (maxmemory). Raise maxmemory, or remove what else is stored there"},
+     "is out of memory (maxmemory). Raise maxmemory, or remove other data from it"},
     {"MISCONF", ErrorCode::kResourceExhausted, "STORE_CANNOT_PERSIST",
-     "cannot write to its disk and so takes no writes. Look at its log, make room on its disk; writes go on by "
-     "themselves then"},
+     "rejects writes because it cannot write to its disk. Check its log and free up disk space; writes then resume "
+     "automatically"},
     {"NOREPLICAS", ErrorCode::kUnavailable, "STORE_TOO_FEW_REPLICAS",
-     "has fewer replicas than its min-replicas-to-write demands. Bring the replicas back"},
+     "has fewer replicas than min-replicas-to-write requires. Restore the replicas"},
     {"CLUSTERDOWN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "belongs to a cluster that is down. Look at CLUSTER INFO on its nodes"},
+     "belongs to a cluster that is down. Check CLUSTER INFO on its nodes"},
     {"TRYAGAIN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "is moving the slot of this store to another node. It answers when that is done"},
-    {"MASTERDOWN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE", "has lost its master"},
+     "is moving the store's hash slot to another node. Wait for the move to finish"},
+    {"MASTERDOWN", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
+     "has lost its connection to the master. Check that the master is running"},
     {"BUSY", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "is busy with somebody's script. SCRIPT KILL or FUNCTION KILL ends one that has written nothing yet"},
+     "is busy running a script. If the script has not written anything, SCRIPT KILL or FUNCTION KILL stops it"},
     {"ERR max number of clients reached", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "takes no more connections. Raise its maxclients, or end what holds them (CLIENT LIST)"},
+     "has too many connections. Raise maxclients, or close unused connections (see CLIENT LIST)"},
     {"DENIED", ErrorCode::kPermissionDenied, "STORE_PERMISSION",
-     "is in protected mode: without a password it answers nobody from another machine. Give its user a password"},
+     "is in protected mode and rejects remote connections without a password. Set a password for its user"},
     {"MOVED", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "sends us on to a node that does not answer, or in a circle. Look at CLUSTER SLOTS on its nodes"},
+     "redirects to an unreachable node, or in a loop. Check CLUSTER SLOTS on its nodes"},
     {"ASK", ErrorCode::kUnavailable, "STORE_UNAVAILABLE",
-     "sends us on to a node that does not answer, or in a circle. Look at CLUSTER SLOTS on its nodes"},
+     "redirects to an unreachable node, or in a loop. Check CLUSTER SLOTS on its nodes"},
     {"WRONGTYPE", ErrorCode::kDataLoss, "STORE_FOREIGN",
-     "holds something else under the keys of this store. Choose another prefix: --store redis://HOST/?prefix=NAME"},
+     "has other data under the store's keys. Choose another prefix with --store redis://HOST/?prefix=NAME"},
 };
 
-// Redis before 7 puts "@user_script:1: " or "@user_script: 1: ", or both, before what a command in a script said. Later
-// ones end with the place instead.
+// Redis before 7 prefixes the error of a command in a script with "@user_script:1: ", "@user_script: 1: " or both.
+// Later versions append the location instead.
 std::string_view without_script(std::string_view text) {
   constexpr std::string_view kScript = "@user_script:";
   if (const auto at = text.rfind(kScript); at != std::string_view::npos) {
@@ -77,7 +77,7 @@ const Known* known(std::string_view text) {
 }
 
 Error made(const Known& known, const std::string& where, std::string_view text) {
-  const std::string said = text.empty() ? "" : fmt::format(" (it said: {})", printable(text, kShownMax));
+  const std::string said = text.empty() ? "" : fmt::format(" (server reply: {})", printable(text, kShownMax));
   return Error{known.code,
                std::string(known.reason),
                fmt::format("Redis at {} {}{}.", where, known.says, said),
@@ -99,7 +99,7 @@ bool is_farewell(const redisReply& reply) {
 
 Error redis_error(std::string_view text, const std::string& where) {
   text = without_script(text);
-  // What a command in a script may not do is said without a word of its own.
+  // An ACL failure inside a script has no error code of its own.
   for (const std::string_view may_not :
        {"The user executing the script can't", "ACL failure in script"}) {  // since 7.2
     if (text.contains(may_not)) return made(*known("NOPERM"), where, text);
@@ -108,20 +108,20 @@ Error redis_error(std::string_view text, const std::string& where) {
     const bool tells_more = one->begins == "NOPERM" || one->begins == "MISCONF" || one->begins == "WRONGTYPE";
     return made(*one, where, tells_more ? text : std::string_view());
   }
-  return Error{
-      ErrorCode::kFailedPrecondition,
-      "STORE_UNSUPPORTED",
-      fmt::format("Redis at {} refuses a command that the store needs (it said: {}). The store needs Redis 6.2 "
-                  "or later, with scripts.",
-                  where, printable(text, kShownMax)),
-      {{"server", where}},
-      std::nullopt};
+  return Error{ErrorCode::kFailedPrecondition,
+               "STORE_UNSUPPORTED",
+               fmt::format("Redis at {} rejected a command that the store needs (server reply: {}). The store needs "
+                           "Redis 6.2 or later with scripting enabled.",
+                           where, printable(text, kShownMax)),
+               {{"server", where}},
+               std::nullopt};
 }
 
 Error redis_login_error(std::string_view text, const std::string& where) {
   if (text.contains("without any password configured")) {
-    constexpr Known kNone{"", ErrorCode::kUnauthenticated, "STORE_UNAUTHENTICATED",
-                          "has no password for its default user. Leave the password out of --store, or set one there"};
+    constexpr Known kNone{
+        "", ErrorCode::kUnauthenticated, "STORE_UNAUTHENTICATED",
+        "has no password for its default user. Remove the password from --store, or set one on the server"};
     return made(kNone, where, {});
   }
   const Known* one = known(text);
@@ -135,7 +135,7 @@ std::optional<RedisRedirect> redirect_of(const redisReply& reply, const RedisEnd
   RedisRedirect redirect;
   redirect.ask = text.starts_with("ASK ");
   if (!redirect.ask && !text.starts_with("MOVED ")) return std::nullopt;
-  const auto space = text.rfind(' ');  // "MOVED 3999 127.0.0.1:6381"; a host may be empty: the one that was asked
+  const auto space = text.rfind(' ');  // "MOVED 3999 127.0.0.1:6381"; an empty host means the same host
   const std::string_view address = text.substr(space + 1);
   const auto colon = address.rfind(':');
   if (colon == std::string_view::npos) return std::nullopt;

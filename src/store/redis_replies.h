@@ -1,5 +1,4 @@
-// redis_replies.h - what a Redis server says, made ours: replies that free themselves, errors with a way out, and the
-// facts in INFO. Pure.
+// redis_replies.h - Redis replies: ownership, conversion of error replies to Errors, and parsing of INFO. Pure.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -24,33 +23,33 @@ inline bool is_error(const redisReply& reply) { return reply.type == REDIS_REPLY
 inline bool is_text(const redisReply& reply) {
   return reply.type == REDIS_REPLY_STRING || reply.type == REDIS_REPLY_STATUS;
 }
-// Of an error: its text. Of what has none: empty.
+// The text of a string, status or error reply; otherwise empty.
 inline std::string_view text_of(const redisReply& reply) {
   return is_text(reply) || is_error(reply) ? std::string_view(reply.str, reply.len) : std::string_view();
 }
 
-// An error reply as an Error that names the server and the way out. `where` is "HOST:PORT". One that stands for
-// nothing that is known becomes kFailedPrecondition STORE_UNSUPPORTED. The text is shown, so it must not be the answer
-// to a command that carried a secret.
+// Converts an error reply to an Error with advice. `where` is "HOST:PORT". An unrecognised reply becomes
+// kFailedPrecondition STORE_UNSUPPORTED. The message may quote `text`, so never pass the reply to a command that
+// contained a secret.
 Error redis_error(std::string_view text, const std::string& where);
 
-// What a server says of its own accord before it ends a connection: no room, protected mode.
+// Whether this is an error that the server sends unprompted before it disconnects: too many clients, or protected mode.
 bool is_farewell(const redisReply& reply);
 
-// The answer to AUTH; nothing of its text is shown.
+// Converts an error reply to AUTH. The message never quotes `text`.
 Error redis_login_error(std::string_view text, const std::string& where);
 
-// MOVED and ASK: where to ask instead.
+// A MOVED or ASK redirection.
 struct RedisRedirect {
   RedisEndpoint to;
-  bool ask = false;  // this once; MOVED: from now on
+  bool ask = false;  // ASK applies to one request; MOVED is permanent
 };
 std::optional<RedisRedirect> redirect_of(const redisReply& reply, const RedisEndpoint& asked);
 
-// The first refusal among the replies of a pipeline; null: there is none.
+// The first error reply in a pipeline, or null.
 const redisReply* first_error(std::span<const RedisReply> replies);
 
-// What INFO says of a server.
+// The fields of INFO that the store uses.
 struct RedisServer {
   std::string version;
   std::string run_id;

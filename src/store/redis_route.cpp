@@ -14,7 +14,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::size_t kCommandsMax = 16;  // commands at a time; a further one waits for a connection
+constexpr std::size_t kCommandsMax = 16;  // concurrent requests; further ones wait for a connection
 constexpr int kRedirectionsMax = 8;
 constexpr std::size_t kPasswordBytesMax = 4096;
 
@@ -62,7 +62,7 @@ std::vector<RedisCommand> login_of(const RedisLogin& login) {
   return {{"AUTH", login.user, login.password}};
 }
 
-// Of the time that is left, the share of one of `candidates`: one that is silent leaves some to the others.
+// Divides the remaining time among `candidates`, so that an unresponsive one leaves time for the others.
 RedisDeadline share(RedisDeadline deadline, std::size_t candidates) {
   const auto now = Clock::now();
   if (now >= deadline) return deadline;
@@ -111,8 +111,8 @@ RedisRoute::Connected RedisRoute::take(RedisDeadline deadline) {
     std::unique_lock lock(mutex_);
     if (!returned_.wait_until(lock, deadline, [&] { return taken_ < kCommandsMax; })) {
       return std::unexpected(
-          unavailable(fmt::format("All {} connections to Redis are in use and none came free in time; it answers "
-                                  "slowly, or not at all.",
+          unavailable(fmt::format("All {} connections to Redis are in use, and none became free in time. Check whether "
+                                  "Redis is overloaded or unresponsive.",
                                   kCommandsMax)));
     }
     ++taken_;
@@ -127,7 +127,7 @@ RedisRoute::Connected RedisRoute::take(RedisDeadline deadline) {
   return found;
 }
 
-// Null: it is over.
+// Pass null for a discarded connection.
 void RedisRoute::put_back(std::unique_ptr<RedisConnection> connection) {
   const std::lock_guard lock(mutex_);
   --taken_;
@@ -154,7 +154,7 @@ void RedisRoute::moved(const RedisEndpoint& to) {
   std::erase_if(idle_, [&](const auto& connection) { return connection->endpoint() != to; });
 }
 
-// ---- where the store is ----
+// ---- finding the server ----
 
 RedisRoute::Connected RedisRoute::connect(RedisDeadline deadline) { return find(deadline); }
 
@@ -186,7 +186,7 @@ RedisRoute::Connected RedisRoute::find(RedisDeadline deadline) {
       if (std::ranges::find(tried, candidates[j]) == tried.end()) ++left;
     auto found = greet(candidates[i], share(deadline, left));
     if (found) return found;
-    // A replica's refusal says less than whatever came before or comes after it.
+    // Any other error is more informative than a replica's READONLY.
     if (!first || first->reason == "STORE_READ_ONLY") first = std::move(found.error());
   }
   return std::unexpected(*std::move(first));
@@ -223,13 +223,14 @@ Result<RedisEndpoint> RedisRoute::master_by(const RedisEndpoint& sentinel, Redis
   const redisReply& answer = *replies->back();
   if (is_error(answer)) return std::unexpected(redis_error(text_of(answer), where));
   if (answer.type != REDIS_REPLY_ARRAY || answer.elements != 2) {
-    return std::unexpected(Error{ErrorCode::kUnavailable,
-                                 "STORE_NO_MASTER",
-                                 fmt::format("The sentinel at {} knows no master called '{}'. Correct ?master= in "
-                                             "--store, or what the sentinel monitors.",
-                                             where, printable(url_.master, 100)),
-                                 {{"server", where}},
-                                 std::nullopt});
+    return std::unexpected(Error{
+        ErrorCode::kUnavailable,
+        "STORE_NO_MASTER",
+        fmt::format(
+            "The sentinel at {} has no master named '{}'. Check ?master= in --store and the sentinel's configuration.",
+            where, printable(url_.master, 100)),
+        {{"server", where}},
+        std::nullopt});
   }
   RedisEndpoint master{.host = std::string(text_of(*answer.element[0])), .port = 0};
   const unsigned long port = std::strtoul(std::string(text_of(*answer.element[1])).c_str(), nullptr, 10);
@@ -249,7 +250,7 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   if (url_.database != 0) commands.push_back({"SELECT", database});
   const std::string name = name_of_all() + "/" + handle_;
   commands.push_back({"CLIENT", "SETNAME", name});
-  commands.push_back({"CLUSTER", "SLOTS"});  // an error where there is no cluster
+  commands.push_back({"CLUSTER", "SLOTS"});  // fails harmlessly outside a cluster
   commands.push_back({"INFO"});
   auto replies = (*connection)->ask(commands, deadline);
   if (!replies) return std::unexpected(std::move(replies.error().error));
@@ -262,15 +263,15 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   if (url_.database != 0 && text_of(*(*replies)[logins]).starts_with("NOPERM"))
     return std::unexpected(redis_error(text_of(*(*replies)[logins]), where));
   if (url_.database != 0 && is_error(*(*replies)[logins])) {
-    return std::unexpected(
-        Error{ErrorCode::kFailedPrecondition,
-              "STORE_NO_DATABASE",
-              fmt::format("Redis at {} has no database {}{}. Leave it out of --store, or name one that there is.",
-                          where, url_.database, server.cluster ? ": a cluster has only database 0" : ""),
-              {{"server", where}},
-              std::nullopt});
+    return std::unexpected(Error{
+        ErrorCode::kFailedPrecondition,
+        "STORE_NO_DATABASE",
+        fmt::format("Redis at {} has no database {}{}. Remove the number from --store, or use an existing database.",
+                    where, url_.database, server.cluster ? ": a cluster has only database 0" : ""),
+        {{"server", where}},
+        std::nullopt});
   }
-  // In a cluster a replica sends us on by itself.
+  // In a cluster, a replica redirects to its master.
   if (!server.master && !server.cluster) return std::unexpected(redis_error("READONLY", where));
   if (server.cluster) learn_nodes(*(*replies)[replies->size() - 2], endpoint);
   const std::lock_guard lock(mutex_);
@@ -280,7 +281,7 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   return connection;
 }
 
-// Every node that CLUSTER SLOTS names, so that the cluster is found again when the one that we know is gone.
+// Remembers every node in CLUSTER SLOTS, so that the cluster can be found again if the current node fails.
 void RedisRoute::learn_nodes(const redisReply& slots, const RedisEndpoint& asked) {
   if (slots.type != REDIS_REPLY_ARRAY) return;
   std::vector<RedisEndpoint> nodes;
@@ -342,7 +343,7 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask(std::
       const bool elsewhere = error != nullptr && is_elsewhere(*error);
       put_back(elsewhere ? nullptr : *std::move(connection));
       if (!elsewhere) return replies;
-      // Refused before anything was done. It was the master when we connected: another one is now.
+      // Nothing was executed. The server was the master when we connected, but no longer is.
       forget(here);
       if (std::exchange(again, false) && Clock::now() < until) continue;
       return replies;
@@ -353,7 +354,7 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask(std::
       moved(redirect->to);
       continue;
     }
-    // Key by key: while a slot is on its way, what has arrived is asked for there, and what has not is answered here.
+    // While a slot is migrating, the new node serves the keys that have moved and this node serves the rest.
     std::vector<std::size_t> away;
     std::vector<RedisCommand> asked;
     for (std::size_t i = 0; i < replies->size(); ++i) {
@@ -364,13 +365,13 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask(std::
     auto answers = ask_once_there(redirect->to, asked, until);
     if (!answers) return answers;
     const redisReply* refusal = first_error(*answers);
-    if (refusal != nullptr && redirect_of(*refusal, redirect->to)) continue;  // the move was over in between
+    if (refusal != nullptr && redirect_of(*refusal, redirect->to)) continue;  // the migration finished meanwhile
     for (std::size_t i = 0; i < away.size(); ++i) (*replies)[away[i]] = std::move((*answers)[i]);
     return replies;
   }
 }
 
-// ASK: the slot is on its way to another node, which answers for it only when it is asked so.
+// Follows ASK: the node that is importing the slot serves it only after ASKING.
 std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask_once_there(
     const RedisEndpoint& there, std::span<const RedisCommand> commands, RedisDeadline deadline) {
   auto connection = open(there, deadline);

@@ -1,9 +1,8 @@
-// redis_route.h - finds the server that holds the store now, and takes commands there: directly, as the sentinels say,
-// or through a cluster's redirections. Keeps a few connections open for it.
+// redis_route.h - routes commands to the server that currently holds the store: directly, through Sentinel, or by
+// following cluster redirections. Keeps a small pool of connections.
 //
-// All keys of a store share one hash tag, so all of it is on one server at a time: a route has one place to go to,
-// learned from whoever sends it on (MOVED, the sentinels), and forgotten when that place fails. Threads: any, several
-// at a time; every call ends within the URL's timeout.
+// All keys share one hash tag, so the store is on one server at a time. The route learns that endpoint from MOVED or
+// the sentinels, and forgets it when it fails. Threads: any, concurrently. Every call returns within the URL's timeout.
 #pragma once
 
 #include <condition_variable>
@@ -24,28 +23,25 @@ class RedisRoute {
   // kInvalidArgument STORE_TLS_INVALID or STORE_PASSWORD_FILE.
   static Result<std::unique_ptr<RedisRoute>> make(RedisUrl url);
 
-  using Failed = RedisConnection::Lost;  // `sent`: the server may have done some of it
-  // One reply for each command, all from one server, in one round trip. `repeatable`: doing it twice is as good as
-  // once, so a connection that breaks is answered by another try.
+  using Failed = RedisConnection::Lost;  // if `sent`, the server may have run some of the commands
+  // Returns one reply per command, from one server in one round trip. Set `repeatable` if the commands are idempotent:
+  // they are then retried after a broken connection.
   std::expected<std::vector<RedisReply>, Failed> ask(std::span<const RedisCommand> commands, bool repeatable);
 
-  // A connection of the caller's own, greeted and logged in, to the server that holds the store, or to another node of
-  // its cluster.
+  // Opens a dedicated, authenticated connection to the server that holds the store, or to another node of its cluster.
   Result<std::unique_ptr<RedisConnection>> connect(RedisDeadline deadline);
 
-  // Asks the sentinels again, where there are some: false, and the connections to the old one are dropped, when the
-  // master is another one now.
+  // Queries the sentinels, if any. If the master has changed, drops the connections to the old one and returns false.
   bool still_there();
 
-  // The server that we took for the master says that it is none.
+  // Call when the presumed master reports that it is a replica.
   void forget_master();
 
-  // What the server said of itself when it was last connected to. Another run_id or replication_id than before: it was
-  // restarted, or it is another one.
+  // The server's INFO at the last connection. A new run_id or replication_id means a restart or another server.
   [[nodiscard]] RedisServer server() const;
-  [[nodiscard]] std::string where() const;  // of the place where the store is, or is looked for
+  [[nodiscard]] std::string where() const;  // the current endpoint, or the URL's first host
   [[nodiscard]] const RedisUrl& url() const { return url_; }
-  // Random: tells the users of one store apart. Their connections bear the name NAME_OF_ALL/HANDLE.
+  // A random id for this user of the store. Its connections are named NAME_OF_ALL/HANDLE.
   [[nodiscard]] const std::string& handle() const { return handle_; }
   [[nodiscard]] std::string name_of_all() const { return "syzygyd/" + url_.prefix; }
   [[nodiscard]] RedisDeadline deadline() const { return std::chrono::steady_clock::now() + url_.timeout; }
@@ -75,14 +71,14 @@ class RedisRoute {
 
   mutable std::mutex mutex_;  // guards what follows; never held while the network is used
   std::condition_variable returned_;
-  std::optional<RedisEndpoint> place_;  // where the store is
-  std::vector<RedisEndpoint> nodes_;    // of the cluster, as far as known
+  std::optional<RedisEndpoint> place_;  // the server that holds the store
+  std::vector<RedisEndpoint> nodes_;    // known cluster nodes
   std::vector<std::unique_ptr<RedisConnection>> idle_;
   std::size_t taken_ = 0;
   RedisServer server_;
 };
 
-// Whether a look at what a server answered is worth another place: it is a replica, or it is on its way out.
+// Whether the reply calls for another server: this one is a replica, or has lost its master.
 bool is_elsewhere(const redisReply& reply);
 
 }  // namespace syzygy

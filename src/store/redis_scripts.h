@@ -1,24 +1,25 @@
-// redis_scripts.h - what runs inside Redis. Each is one atomic step there; all keys share one hash tag, and each is one
-// of KEYS: some servers refuse a script that touches others.
+// redis_scripts.h - the Lua scripts, each of which runs atomically in Redis. All keys share one hash tag and are passed
+// in KEYS, because some servers reject a script that accesses undeclared keys.
 //
-// A record is a hash {version, revision, bytes}: version "EPOCH:COUNTER:COMMIT", revision the newest that its history
-// ever had. Its history is a stream whose ids are the revisions ("7-0"). An index, a sorted set with one score, has the
-// keys in byte order. Numbers stay text wherever a Lua number (53 bits) would round them.
+// A record is a hash {version, revision, bytes}: version is "EPOCH:COUNTER:COMMIT", and revision is the highest that
+// its history has had. The history is a stream whose ids are the revisions ("7-0"). The index is a sorted set with
+// equal scores, which lists the keys in byte order. Numbers stay strings wherever a Lua number (53 bits) would round
+// them.
 #pragma once
 
 namespace syzygy {
 
-// KEYS: epoch, counter, index, then record and history of each change.
-// ARGV: the epoch's value, channel, handle, number of changes; then of each change: key, expected version or "", commit
-//       id, bytes, floor, "1" to tell others, number of rows, and of each row: revision, bytes.
-// Looks at everything before it writes anything: a script is not rolled back. Its first write tells whether Redis takes
-// writes at all (memory, disk, replica); the record is written last of what belongs to a change.
-// Answers, each after the server's time (seconds, microseconds):
-//   "epoch", the value or ""      another life of the store; nothing was done
-//   "falls", change, newest       its history does not rise; nothing was done
-//   "denied", error               nothing was done
-//   "torn", error                 something was done, and something not
-//   "done", of each change        its counter; or, as a conflict: {version, bytes}, {} of what is absent or big
+// KEYS: epoch, counter, index, then the record and history of each change.
+// ARGV: the epoch's value, channel, handle, number of changes; then per change: key, expected version or "", commit
+//       id, bytes, floor, "1" to publish a hint, number of rows, and per row: revision, bytes.
+// Scripts are not rolled back, so it checks everything before it writes. The first write shows whether Redis accepts
+// writes at all (memory, disk, replica). Within a change, the record is written last.
+// Returns the server's time (seconds, microseconds), followed by one of:
+//   "epoch", the value or ""      the epoch has changed; nothing was written
+//   "falls", change, newest       that change's revisions do not increase; nothing was written
+//   "denied", error               nothing was written
+//   "torn", error                 only some writes succeeded
+//   "done", then per change       its counter, or on a conflict {version, bytes} ({} if absent or large)
 inline constexpr char kRedisCommit[] = R"lua(
 local time = redis.call('TIME')
 local epoch = redis.call('GET', KEYS[1])
@@ -90,8 +91,9 @@ if failed then return {time[1], time[2], wrote and 'torn' or 'denied', failed} e
 return done
 )lua";
 
-// KEYS: counter, record, history, index, all of them of its own. ARGV: channel.
-// Does once what a commit does, so that a missing permission shows at the start and not within a commit: the errors.
+// KEYS: scratch keys for counter, record, history and index. ARGV: channel.
+// Runs each command of a commit once and returns the errors, so that a missing permission is found at startup and not
+// in the middle of a commit.
 inline constexpr char kRedisProbe[] = R"lua(
 local errors = {}
 local function try(...)

@@ -1,11 +1,11 @@
-// redis_url.h - what `--store redis://…` says, as values. Pure: nothing is opened, no file is read.
+// redis_url.h - parses the URL in `--store redis://…`. Pure: it opens no connection or file.
 //
 //   redis://[USER[:PASSWORD]@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]
-//   rediss://…                    the same over TLS
-//   redis+sentinel://…?master=NAME    the hosts are sentinels; rediss+sentinel:// over TLS
+//   rediss://…                        the same over TLS
+//   redis+sentinel://…?master=NAME    the hosts are sentinels; rediss+sentinel:// uses TLS
 //
-// Several hosts are places to begin: whichever answers as the master, or as a node of the cluster. User, password and
-// values are percent-encoded. Errors: kInvalidArgument, reason STORE_ADDRESS_INVALID; no message holds a password.
+// Several hosts are tried in turn until one is the master or a cluster node. User, password and option values are
+// percent-encoded. Errors: kInvalidArgument, reason STORE_ADDRESS_INVALID; no message contains a password.
 #pragma once
 
 #include <cstdint>
@@ -29,24 +29,24 @@ std::string to_string(const RedisEndpoint& endpoint);  // "cache.example:6379", 
 struct RedisLogin {
   std::string user;           // empty: the default user
   std::string password;       // empty: none, or in the file
-  std::string password_file;  // its first line
+  std::string password_file;  // the password is its first line
 };
 
 struct RedisUrl {
   std::vector<RedisEndpoint> hosts;  // one or more
   bool sentinel = false;
   bool tls = false;
-  std::string master;  // the name that the sentinels know
+  std::string master;  // the master's name in Sentinel
   RedisLogin login;
   RedisLogin sentinel_login;
   unsigned database = 0;
-  std::string prefix = "syzygy";  // what all keys of this store begin with, in braces: "{syzygy}:epoch"
-  std::string ca_file;            // empty: those that the system trusts
+  std::string prefix = "syzygy";  // the hash tag that starts every key: "{syzygy}:epoch"
+  std::string ca_file;            // empty: use the system's trusted CAs
   std::string cert_file;
   std::string key_file;
-  std::string tls_name;        // what the certificate must be for; empty: the host
-  Duration timeout{3'000};     // of a call, from its begin to its answer
-  unsigned wait_replicas = 0;  // a commit is answered once so many replicas have it
+  std::string tls_name;        // the name to verify in the certificate; empty: the host
+  Duration timeout{3'000};     // for each call, including connecting
+  unsigned wait_replicas = 0;  // acknowledge a commit only after this many replicas have it
   bool allow_eviction = false;
 };
 

@@ -1,4 +1,4 @@
-// redis_version.h - a Version as Redis keeps it: "EPOCH:COUNTER:COMMIT". Pure.
+// redis_version.h - the text form of a Version in Redis: "EPOCH:COUNTER:COMMIT". Pure.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,6 @@
 namespace syzygy {
 
 std::string redis_text_of(const Version& version);
-std::optional<Version> redis_version_of(std::string_view text);  // nullopt: it is none
+std::optional<Version> redis_version_of(std::string_view text);  // nullopt if malformed
 
 }  // namespace syzygy

@@ -1,5 +1,5 @@
-// refusal.h - why the last commit was refused, while that is news. Whoever wrote, the engine or the audit log: the
-// whole daemon knows that its store takes no writes. Threads: any.
+// refusal.h - remembers for a short time why the last commit was rejected, so that the whole daemon knows that its
+// store is not writable, whether the engine or the audit log tried to write. Threads: any.
 #pragma once
 
 #include <algorithm>
@@ -26,14 +26,14 @@ class Refusal {
     }
   }
 
-  // Empty: nothing speaks against a write.
+  // Empty if no write was rejected recently.
   [[nodiscard]] std::string why() const {
     const std::lock_guard lock(mutex_);
     return std::chrono::steady_clock::now() < until_ ? why_ : std::string();
   }
 
  private:
-  static constexpr std::chrono::seconds kHolds{10};  // where nobody writes, nobody sees that it is over
+  static constexpr std::chrono::seconds kHolds{10};  // expires, because an idle daemon would not see a recovery
   mutable std::mutex mutex_;
   std::string why_;
   std::chrono::steady_clock::time_point until_;

@@ -15,7 +15,7 @@ Duration ServerClock::boot() {
 void ServerClock::learn(Instant server, Duration sent, Duration received) {
   if (received - sent > kRoundTripMax) return;
   const std::lock_guard lock(mutex_);
-  // Answers may overtake each other.
+  // Responses may arrive out of order.
   const Duration boot = (sent + received) / 2;
   if (!reading_ || reading_->boot <= boot) reading_ = Reading{server, boot};
 }

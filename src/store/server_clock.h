@@ -1,8 +1,8 @@
-// server_clock.h - what time a server has, by the answers that bring it: so that asking is no command of its own.
+// server_clock.h - estimates a store server's time from its responses, which saves a round trip for now().
 //
-// Each answer of a shared store carries the server's clock. Between two answers this machine's clock, which counts also
-// while it is suspended, goes on from there: what it may drift in kFresh is far below a millisecond. Beyond that nobody
-// knows, and the server has to be asked. A step of the server's clock shows with the next answer. Threads: any.
+// Each response of a shared store carries the server's time. Between responses, the estimate advances with the local
+// boot clock, which also counts during suspend and drifts far less than a millisecond within kFresh. After that, the
+// caller must query the server. A jump of the server's clock is seen in the next response. Threads: any.
 #pragma once
 
 #include <mutex>
@@ -14,18 +14,18 @@ namespace syzygy {
 
 class ServerClock {
  public:
-  // Longer than the pause between two polls (2 s), which thus keep the reading fresh.
+  // Longer than the poll interval (2 s), so polling keeps the reading fresh.
   static constexpr Duration kFresh{3'000};
-  // An answer tells the time with an error of half the time that it took: what took longer than this tells nothing.
+  // A reading can be wrong by half its round trip, so slower responses are ignored.
   static constexpr Duration kRoundTripMax{100};
 
-  // This machine's time since it started, also while it was suspended.
+  // The local time since boot, including suspend.
   static Duration boot();
 
-  // `server` was read between `sent` and `received`, both of boot().
+  // Records that the server read `server` between the boot() times `sent` and `received`.
   void learn(Instant server, Duration sent, Duration received);
 
-  // Nullopt: nothing was told within kFresh.
+  // Nullopt if there is no reading within kFresh.
   [[nodiscard]] std::optional<Instant> now() const;
 
  private:

@@ -23,10 +23,10 @@ namespace {
 constexpr std::uint32_t kApplicationId = 0x53595a59;  // "SYZY", in the file's header
 constexpr std::uint64_t kSchemaVersion = 1;           // user_version, in the file's header
 
-// Keys are blobs: compared bytewise. A record has a number of its own, so that a page holds up to 4 kB of it in place;
-// keyed by its blob, whatever is beyond 1 kB would cost each commit a page more (measured: twice the pages, 20 % CPU).
-// A record is never removed, so the highest counter in the table is the highest that was ever committed. meta.settled
-// counts the settling commits: see settle().
+// Keys are blobs, compared bytewise. `record` has an integer primary key so that a page holds up to 4 kB of a row
+// inline. Keyed by the blob, rows above 1 kB would cost an overflow page per commit (measured: twice the pages, 20%
+// CPU). Records are never deleted, so the highest counter in the table is the highest ever committed. meta.settled
+// counts the commits of settle().
 constexpr const char* kCreate = R"(
   BEGIN IMMEDIATE;
   CREATE TABLE meta (
@@ -58,8 +58,8 @@ constexpr const char* kCreate = R"(
   COMMIT;
 )";
 
-// One writer, and the checkpoint in its hands: a log of 4000 pages (16 MB) is copied back by the commit that fills it.
-// SQLite's own 1000 would have every commit of 512 records do that (measured: a third slower).
+// The single writer also checkpoints: the commit that fills the log to 4000 pages (16 MB) copies it back. With SQLite's
+// default of 1000, every commit of 512 records would do so (measured: a third slower).
 constexpr const char* kWriterSettings = R"(
   PRAGMA synchronous = FULL;
   PRAGMA wal_autocheckpoint = 4000;
@@ -92,7 +92,7 @@ constexpr const char* kSelectHistory =
     "SELECT key, revision, bytes, checksum FROM history WHERE key = ?1 AND revision > ?2 ORDER BY revision LIMIT ?3";
 constexpr const char* kSettle = "UPDATE meta SET settled = settled + 1";
 
-// Over the whole row, so that no byte of it changes unseen. 64 bits tell damage, not malice.
+// Covers the whole row. 64 bits detect corruption, not tampering.
 std::string checksum_of(Writer row) {
   std::string digits = sha256_hex(std::move(row).bytes());
   digits.resize(16);
@@ -147,20 +147,21 @@ Result<std::filesystem::path> normal(const std::filesystem::path& directory) {
   std::error_code error;
   auto path = std::filesystem::absolute(directory, error).lexically_normal();
   if (directory.empty() || error || directory.native().find('\0') != std::string::npos)
-    return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
-                   "'" + printable(directory.native(), 400) +
-                       "' is no directory's name. Name one, which may be missing, with --store sqlite:DIRECTORY.");
+    return failure(
+        ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+        "'" + printable(directory.native(), 400) +
+            "' is not a valid directory name. Specify one with --store sqlite:DIRECTORY; it is created if missing.");
   return path.has_filename() ? path : path.parent_path();
 }
 
-// The store's epoch beside the store: a directory that has it once held a store, so a store file that is missing or
-// empty there is a loss, not a beginning.
+// The file `epoch` marks a directory that has held a store. If it exists, a missing or empty store file means data
+// loss, not a first start.
 Result<bool> held_a_store(const std::filesystem::path& directory) {
   const auto file = directory / "epoch";
   struct stat found{};
   if (stat(file.c_str(), &found) == 0) return true;
   if (errno == ENOENT) return false;
-  return std::unexpected(storage_error(errno, "look at", file));
+  return std::unexpected(storage_error(errno, "access", file));
 }
 
 Result<void> note_epoch(const std::filesystem::path& directory, const std::string& epoch) {
@@ -182,27 +183,27 @@ Result<void> note_epoch(const std::filesystem::path& directory, const std::strin
   return {};
 }
 
-// Made here and not by SQLite: readable for nobody else, and SQLite gives its other files the same mode.
+// Creates the file with mode 0600 before SQLite can; SQLite gives its other files the same mode.
 Result<void> make_file(const std::filesystem::path& file, bool held) {
   const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
   if (descriptor < 0) return std::unexpected(storage_error(errno, "open the store file", file));
   struct stat found{};
   const int stated = fstat(descriptor, &found);
   close(descriptor);
-  if (stated != 0) return std::unexpected(storage_error(errno, "look at the store file", file));
+  if (stated != 0) return std::unexpected(storage_error(errno, "access the store file", file));
   if (!S_ISREG(found.st_mode))
-    return failure(ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
-                   "The store file " + printable(file.native(), 400) +
-                       " is not a regular file. Move it away, or name another directory with --store sqlite:DIRECTORY.",
-                   {{"path", file.native()}});
-  if (found.st_size <= 1 && held)  // SQLite takes a file of one byte for an empty one, too
     return failure(
-        ErrorCode::kDataLoss, "STORE_LOST",
-        fmt::format("The store file {} is missing or empty, although {} has held a store. Restore it from a backup; to "
-                    "start anew without one, remove {}.",
-                    printable(file.native(), 400), printable(file.parent_path().native(), 400),
-                    printable((file.parent_path() / "epoch").native(), 400)),
+        ErrorCode::kInvalidArgument, "STORE_PATH_INVALID",
+        "The store file " + printable(file.native(), 400) +
+            " is not a regular file. Move it elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
         {{"path", file.native()}});
+  if (found.st_size <= 1 && held)  // SQLite also treats a one-byte file as empty
+    return failure(ErrorCode::kDataLoss, "STORE_LOST",
+                   fmt::format("The store file {} is missing or empty, but {} previously held a store. Restore it from "
+                               "a backup, or remove {} to start with an empty store.",
+                               printable(file.native(), 400), printable(file.parent_path().native(), 400),
+                               printable((file.parent_path() / "epoch").native(), 400)),
+                   {{"path", file.native()}});
   return {};
 }
 
@@ -213,7 +214,7 @@ Result<void> create_schema(const Connection& connection) {
   return connection.execute(sql.c_str());
 }
 
-// Whose file it is and of which version, from its header alone; an empty one becomes ours.
+// Checks the application id and version in the file's header, and initialises an empty file.
 Result<void> claim_file(const Connection& connection, const std::filesystem::path& file) {
   const auto application = connection.ask("PRAGMA application_id");
   if (!application) return std::unexpected(application.error());
@@ -225,17 +226,16 @@ Result<void> claim_file(const Connection& connection, const std::filesystem::pat
 
   const bool empty = *application == "0" && *version == "0" && *things == "0";
   if (!empty && *application != std::to_string(kApplicationId))
-    return failure(
-        ErrorCode::kDataLoss, "STORE_FOREIGN",
-        fmt::format("{} is a database of another program (its application id is {}, Syzygy's is {}). Move it "
-                    "away, or name another directory with --store sqlite:DIRECTORY.",
-                    where, *application, kApplicationId),
-        {{"path", file.native()}});
+    return failure(ErrorCode::kDataLoss, "STORE_FOREIGN",
+                   fmt::format("{} is another program's database (its application id is {}, Syzygy's is {}). Move it "
+                               "elsewhere, or choose another directory with --store sqlite:DIRECTORY.",
+                               where, *application, kApplicationId),
+                   {{"path", file.native()}});
   const auto number = std::strtoll(version->c_str(), nullptr, 10);
   if (!empty && number > static_cast<long long>(kSchemaVersion))
     return failure(ErrorCode::kDataLoss, "STORE_NEWER",
-                   fmt::format("The store file {} is of version {}, written by a newer syzygyd; this one knows {}. Run "
-                               "the newer syzygyd, or restore the backup from before the upgrade.",
+                   fmt::format("The store file {} has version {} and was written by a newer syzygyd; this one supports "
+                               "version {}. Run the newer syzygyd, or restore the backup from before the upgrade.",
                                where, number, kSchemaVersion),
                    {{"path", file.native()}, {"version", *version}});
   if (!empty && number < 1) return std::unexpected(store_corrupt(file, "is damaged (its version is " + *version + ")"));
@@ -243,12 +243,11 @@ Result<void> claim_file(const Connection& connection, const std::filesystem::pat
   const auto mode = connection.ask("PRAGMA journal_mode = WAL");
   if (!mode) return std::unexpected(mode.error());
   if (*mode != "wal")
-    return failure(
-        ErrorCode::kFailedPrecondition, "STORE_NO_WAL",
-        "The filesystem of " + where +
-            " cannot keep a write-ahead log (no shared memory there; a network filesystem?). Name a directory "
-            "on a local disk with --store sqlite:DIRECTORY.",
-        {{"path", file.native()}});
+    return failure(ErrorCode::kFailedPrecondition, "STORE_NO_WAL",
+                   "The filesystem of " + where +
+                       " does not support SQLite's write-ahead log, which needs shared memory; it may be a network "
+                       "filesystem. Choose a directory on a local disk with --store sqlite:DIRECTORY.",
+                   {{"path", file.native()}});
   return empty ? create_schema(connection) : Result<void>();
 }
 
@@ -262,7 +261,7 @@ Result<std::string> epoch_of(const Connection& connection, const std::filesystem
   return std::string(meta->blob(0));
 }
 
-// Everything in the file: its pages and the index of keys by SQLite, its rows by their checksums. Gives the highest
+// Verifies the pages and indexes with SQLite's integrity check, and every row against its checksum. Returns the highest
 // counter.
 Result<std::uint64_t> check_file(const Connection& connection, const std::filesystem::path& file) {
   const auto pages = connection.ask("PRAGMA integrity_check(1)");
@@ -298,7 +297,7 @@ Result<void> run(Statement& statement) {
 
 }  // namespace
 
-// Destroyed from below: statements, then connections, then the lock.
+// Member order matters: statements are destroyed first, then connections, then the lock.
 struct SqliteStore::Files {
   std::filesystem::path directory;
   std::filesystem::path file;
@@ -317,7 +316,7 @@ struct SqliteStore::Files {
 
   Result<void> open();
 
-  // A rollback that itself failed is made up for before the next transaction. REQUIRES, all: the writer is ours.
+  // begin_writing() first retries a rollback that failed. Both REQUIRE: writing_ is held.
   Result<void> begin_writing();
   void roll_back();
 };
@@ -330,7 +329,7 @@ Result<void> SqliteStore::Files::begin_writing() {
 }
 
 void SqliteStore::Files::roll_back() {
-  // Many errors have rolled back already. What fails here fails again in begin_writing(), which tells.
+  // Many errors roll back automatically. If this rollback fails, begin_writing() retries it and reports the error.
   if (writer->in_transaction()) [[maybe_unused]]
     const auto ended = run(rollback);
 }
@@ -385,7 +384,7 @@ SqliteStore::~SqliteStore() = default;
 
 // --- Reading ---------------------------------------------------------------------------------------------------------
 
-// A commit that failed as unknown is settled before anybody looks: see settle().
+// A commit with an unknown outcome must be settled before any read: see settle().
 Result<void> SqliteStore::before_reading() {
   if (!unsettled_) return {};
   const std::lock_guard lock(writing_);
@@ -437,10 +436,9 @@ Result<std::vector<HistoryRow>> SqliteStore::history(const std::string& key, std
 
 // --- Committing ------------------------------------------------------------------------------------------------------
 
-// A COMMIT that fails at its fsync leaves the whole transaction in the log file, and outside SQLite's index of it:
-// invisible now, yet a crash would bring it back to life, after we had told somebody that it is not there. So before
-// the next answer another transaction is committed in its place in the log, which settles that it never happened.
-// REQUIRES: writing_ is held.
+// A COMMIT whose fsync fails leaves the whole transaction in the log file but not in SQLite's index of it. It is
+// invisible now, but crash recovery would restore it after we had reported it as absent. So before the next call
+// returns, another transaction overwrites it in the log. REQUIRES: writing_ is held.
 Result<void> SqliteStore::settle() {
   if (!unsettled_) return {};
   if (auto begun = files_->begin_writing(); !begun) return begun;
@@ -538,25 +536,25 @@ Result<std::vector<StoreFinding>> SqliteStore::examine() {
   using Verdict = StoreFinding::Verdict;
   std::vector<StoreFinding> found;
   found.push_back({Verdict::kGood, "version",
-                   fmt::format("SQLite {}, a file of version {} in {}", sqlite3_libversion(), kSchemaVersion,
+                   fmt::format("SQLite {}, store version {} in {}", sqlite3_libversion(), kSchemaVersion,
                                printable(files_->directory.native(), 400))});
-  found.push_back({Verdict::kGood, "durability", "a write-ahead log, synchronous=FULL; open() saw all checksums hold"});
+  found.push_back({Verdict::kGood, "durability", "write-ahead log, synchronous=FULL; all checksums verified"});
   struct stat directory{};
   if (stat(files_->directory.c_str(), &directory) != 0)
-    return std::unexpected(storage_error(errno, "look at", files_->directory));
+    return std::unexpected(storage_error(errno, "access", files_->directory));
   const bool open = (directory.st_mode & 077) != 0;
   found.push_back({open ? Verdict::kWarning : Verdict::kGood, "permissions",
-                   open ? fmt::format("others may enter the directory (its mode is {:o}): chmod 700 {}",
+                   open ? fmt::format("other users can access the directory (mode {:o}): run chmod 700 {}",
                                       directory.st_mode & 07777, printable(files_->directory.native(), 400))
-                        : "nobody else may enter the directory"});
+                        : "only the owner can access the directory"});
   std::error_code error;
   const auto space = std::filesystem::space(files_->directory, error);
-  if (error) return std::unexpected(storage_error(error.value(), "look at", files_->directory));
+  if (error) return std::unexpected(storage_error(error.value(), "access", files_->directory));
   constexpr std::uintmax_t kSpaceMin = 256UZ << 20;
   const bool tight = space.available < kSpaceMin;
   found.push_back({tight ? Verdict::kWarning : Verdict::kGood, "space",
                    fmt::format("{} MiB are free{}", space.available >> 20,
-                               tight ? "; make room: a full disk stops every round" : "")});
+                               tight ? "; free up space, because a full disk stops every round" : "")});
   return found;
 }
 
@@ -565,13 +563,13 @@ Result<void> SqliteStore::live_as(const std::string& epoch) {
   if (auto settled = settle(); !settled) return settled;
   const std::string sql = fmt::format("UPDATE meta SET epoch = '{}', checksum = '{}'", epoch, epoch_checksum(epoch));
   if (epoch.find_first_not_of("0123456789abcdef") != std::string::npos)
-    return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID", "An epoch is 32 hexadecimal digits.");
+    return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID", "An epoch must be 32 hexadecimal digits.");
   if (auto set = files_->writer->execute(sql.c_str()); !set) return set;
   files_->epoch = epoch;
   return note_epoch(files_->directory, epoch);
 }
 
-// Nobody else uses this store, so there is never a hint to give.
+// The store has no other users, so there are no hints.
 void SqliteStore::watch(Hint) {}
 
 Result<Instant> SqliteStore::now() { return system_now(); }

@@ -1,11 +1,11 @@
-// sqlite.h - the embedded store, the default: one SQLite file in a state directory that one process holds at a time.
+// sqlite.h - the default, embedded store: one SQLite file in a state directory that one process locks at a time.
 //
-// A commit() is one transaction and one fsync, so changes given together become durable together (WAL,
-// synchronous=FULL). Commits go one after another; reads use a connection of their own and never wait for a commit's
-// fsync. What a read has shown is durable, and what a failed commit left half-written in the log is overwritten before
-// the next answer (settle()). Nobody else uses the store while it is open, so watch() never has a hint to give.
+// Each commit() is one transaction and one fsync (WAL, synchronous=FULL), so its changes become durable together.
+// Commits are serialised. Reads use their own connection and never wait for a commit's fsync. Reads return only durable
+// data: whatever a failed commit left in the log is overwritten before the next call returns (see settle()). The store
+// has no other users, so watch() never delivers a hint.
 //
-// Every row carries a checksum over its content; a row that fails it is kDataLoss, at open() or when it is read.
+// Every row has a checksum. A mismatch is kDataLoss, in open() or when the row is read.
 #pragma once
 
 #include <atomic>
@@ -19,10 +19,11 @@ namespace syzygy {
 
 class SqliteStore final : public Store {
  public:
-  // Takes the directory (created as 0700 where missing) and the file syzygy.db inside, and checks all of it. Errors,
-  // beside those of DirectoryLock::acquire and Connection::error_of:
-  //   kDataLoss STORE_NEWER (written by a newer syzygyd), STORE_FOREIGN (a database of another program),
-  //   STORE_CORRUPT (does not hold together), STORE_LOST (this directory held a store whose file is gone or empty)
+  // Locks the directory (creating it with mode 0700 if missing), opens syzygy.db in it, and verifies the whole file.
+  // Errors, in addition to those of DirectoryLock::acquire and Connection::error_of:
+  //   kDataLoss STORE_NEWER (written by a newer syzygyd), STORE_FOREIGN (another program's database),
+  //   STORE_CORRUPT (an integrity check failed), STORE_LOST (the directory held a store, but its file is missing or
+  //   empty)
   static Result<std::unique_ptr<SqliteStore>> open(const std::filesystem::path& directory);
 
   ~SqliteStore() override;
@@ -52,10 +53,10 @@ class SqliteStore final : public Store {
   Result<void> settle();
   Result<void> before_reading();
 
-  const std::unique_ptr<Files> files_;  // the lock, the writing and the reading connection, their statements
+  const std::unique_ptr<Files> files_;  // the directory lock, both connections and their statements
 
   std::mutex writing_;                   // guards the writing connection and counter_
-  std::uint64_t counter_;                // the highest that a record ever had, or was tried with
+  std::uint64_t counter_;                // the highest counter used, including by failed commits
   std::atomic<bool> unsettled_ = false;  // written under writing_
 
   Refusal refusal_;

@@ -11,8 +11,8 @@
 namespace syzygy {
 namespace {
 
-// How long a statement waits for somebody else's lock. Nobody else should be there: the directory is locked. An
-// operator with the sqlite3 shell may be.
+// How long a statement waits for a lock. The directory lock excludes other daemons, but not an operator's sqlite3
+// shell.
 constexpr int kBusyMs = 5000;
 
 bool for_want_of_room(int error_number) {
@@ -62,7 +62,7 @@ std::uint64_t Statement::number(int column) const {
 Result<std::unique_ptr<Connection>> Connection::open(const std::filesystem::path& file) {
   std::unique_ptr<Connection> connection(new Connection(file));
   sqlite3* database = nullptr;
-  // NOMUTEX: whoever uses a connection holds a mutex of ours. The file is there already, so never CREATE.
+  // NOMUTEX: callers hold their own mutex. No CREATE: the file already exists.
   const int code = sqlite3_open_v2(file.c_str(), &database, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
   connection->database_.reset(database);
   if (code != SQLITE_OK) return std::unexpected(connection->error_of(code));
@@ -96,8 +96,7 @@ Result<std::string> Connection::ask(std::string_view sql) const {
   return *row ? std::string(statement->blob(0)) : std::string();
 }
 
-// A failed COMMIT does not pass its errno on to sqlite3_system_errno(), which then still has an older one: the file
-// that it writes, the log, knows.
+// After a failed COMMIT, sqlite3_system_errno() returns a stale value, so get the errno from the log file.
 int Connection::system_errno(int code) const {
   sqlite3_file* log = nullptr;
   int number = 0;
@@ -129,8 +128,8 @@ void Connection::lengthen_log() {
   }
 }
 
-// In the log the frame that commits comes last, so a log that could not take all frames commits nothing. An fsync that
-// fails for want of room, or an index of the log that cannot grow, says nothing of the kind.
+// The commit frame is written last, so a failed log write commits nothing. That does not hold for an fsync that fails
+// for lack of space, or for a log index that cannot grow.
 bool Connection::last_write_did_not_fit() const {
   const int code = sqlite3_extended_errcode(database_.get());
   if ((code & 0xff) == SQLITE_FULL) return true;
@@ -161,7 +160,7 @@ Error Connection::error_of(int code) const {
     case SQLITE_LOCKED:
       return failure(ErrorCode::kUnavailable, "STORE_BUSY",
                      "Another program holds a lock on the store file " + where +
-                         ". Close what has it open (a sqlite3 shell, a backup).",
+                         ". Close that program; it may be a sqlite3 shell or a backup tool.",
                      {{"path", file_.native()}})
           .error();
     case SQLITE_NOMEM:
@@ -175,9 +174,9 @@ Error Connection::error_of(int code) const {
       break;
   }
   return failure(ErrorCode::kUnavailable, "STORE_IO",
-                 "Using the store file " + where + " failed: " + detail + " (SQLite's code " + std::to_string(code) +
+                 "Cannot use the store file " + where + ": " + detail + " (SQLite code " + std::to_string(code) +
                      (errno_then != 0 ? ", errno " + std::to_string(errno_then) : std::string()) +
-                     "). Look at the disk and at the kernel's log.",
+                     "). Check the disk and the kernel log.",
                  {{"path", file_.native()}, {"sqlite_code", std::to_string(code)}})
       .error();
 }
@@ -186,9 +185,9 @@ Error store_corrupt(const std::filesystem::path& file, const std::string& what) 
   const std::string directory = printable(file.parent_path().native(), 400);
   return failure(ErrorCode::kDataLoss, "STORE_CORRUPT",
                  "The store file " + printable(file.native(), 400) + " " + what + ". Stop syzygyd, keep a copy of " +
-                     directory + ", and restore it from a backup; without one, move " + directory +
-                     " away and start anew: rounds and pins are lost then, but what was applied is on record in each "
-                     "target database.",
+                     directory + ", and restore it from a backup. Without a backup, move " + directory +
+                     " elsewhere and restart syzygyd: rounds and pins are lost, but each target database keeps its "
+                     "history of applied migrations.",
                  {{"path", file.native()}})
       .error();
 }

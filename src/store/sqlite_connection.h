@@ -1,7 +1,7 @@
-// sqlite_connection.h - the one place of the store that touches SQLite's API: a connection and its prepared statements.
+// sqlite_connection.h - wraps SQLite's API for the store: a connection and its prepared statements.
 //
-// Neither is shared: a Connection and its Statements belong to whoever holds the mutex beside them. Every failure is an
-// Error that names the file and the way out; the caller adds nothing. Codes and reasons: see error_of().
+// Not thread-safe: the owner guards a Connection and its Statements with one mutex. Every Error names the file and
+// gives advice, so callers return it unchanged. For codes and reasons, see error_of().
 #pragma once
 
 #include <sqlite3.h>
@@ -18,21 +18,21 @@ namespace syzygy {
 
 class Connection;
 
-// A prepared statement. Bind, step, read columns, then it must be reset (Cursor does), so that it holds no snapshot.
+// A prepared statement. Bind, step and read columns, then reset it (Cursor does) to release its snapshot.
 class Statement {
  public:
   Statement() = default;
 
-  // Borrowed: what is bound must live until the reset.
+  // Bound values are not copied and must stay valid until the reset.
   Statement& bind(int index, std::string_view text);
   Statement& bind_blob(int index, std::string_view bytes);
   Statement& bind(int index, std::uint64_t number);
 
-  // True: a row is there. False: done.
+  // Returns true if a row is available, false when done.
   Result<bool> step();
   void reset();
 
-  [[nodiscard]] std::string_view blob(int column) const;  // until the next step or reset; also for text
+  [[nodiscard]] std::string_view blob(int column) const;  // valid until the next step or reset; also for text
   [[nodiscard]] std::uint64_t number(int column) const;
 
  private:
@@ -60,7 +60,7 @@ class Cursor {
 
 class Connection {
  public:
-  // Opens a file that exists.
+  // Opens an existing file.
   static Result<std::unique_ptr<Connection>> open(const std::filesystem::path& file);
 
   Connection(const Connection&) = delete;
@@ -72,18 +72,17 @@ class Connection {
   [[nodiscard]] Result<std::string> ask(std::string_view sql) const;
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(database_.get()) == 0; }
 
-  // True: the statement that just failed could not write all it had to, for want of room, and had not come to its end.
+  // Whether the statement that just failed ran out of space before it finished writing, and so committed nothing.
   [[nodiscard]] bool last_write_did_not_fit() const;
 
-  // After a commit: makes the log's file longer ahead of what comes next, by as much as it is long (at most 1 MiB),
-  // where that commit did so. A file that grows has its new length written to the disk at each commit, too, and that
-  // takes as long as what was committed. What fails here is only not gained: SQLite takes nothing but its own frames
-  // from the log.
+  // Call after a commit. If the commit grew the log file, preallocates as much again (at most 1 MiB), because syncing a
+  // new file length costs as much as syncing the data. A failure only loses the optimisation: SQLite ignores everything
+  // in the log but its own frames.
   void lengthen_log();
 
-  // What SQLite's last failure here means:
+  // Converts this connection's last SQLite failure:
   //   CORRUPT, NOTADB             kDataLoss          STORE_CORRUPT
-  //   ERROR, CONSTRAINT           kDataLoss          STORE_CORRUPT (our statements are fixed: the tables are not ours)
+  //   ERROR, CONSTRAINT           kDataLoss          STORE_CORRUPT (the SQL is fixed, so the tables were altered)
   //   FULL, ENOSPC, EDQUOT, EFBIG kResourceExhausted STORE_FULL
   //   READONLY, CANTOPEN, EACCES  kResourceExhausted STORE_READ_ONLY
   //   BUSY, LOCKED                kUnavailable       STORE_BUSY
@@ -105,7 +104,7 @@ class Connection {
   sqlite3_int64 log_size_ = 0;
 };
 
-// For whoever finds the damage: `what` is a sentence about the file without its full stop.
+// A STORE_CORRUPT error. `what` completes "The store file PATH ...", without a full stop.
 Error store_corrupt(const std::filesystem::path& file, const std::string& what);
 
 }  // namespace syzygy

@@ -16,14 +16,14 @@ namespace {
 
 std::unexpected<Error> refuse(const Change& change, const std::string& what) {
   return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
-                 "The change of record '" + printable(change.key) + "' was not stored: " + what + ".",
+                 "The change to record '" + printable(change.key) + "' was not stored: " + what + ".",
                  {{"key", printable(change.key)}});
 }
 
 template <std::size_t kBytes>
 std::string random_hex() {
   std::array<unsigned char, kBytes> bytes{};
-  // Up to 256 bytes come at once or not at all; a process without randomness must not go on.
+  // getrandom() returns up to 256 bytes in full or fails. Continuing without randomness is unsafe.
   while (getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
     if (errno != EINTR) std::abort();
   }
@@ -65,31 +65,31 @@ Result<void> check_changes(std::span<const Change> changes) {
     const HistoryRow* before = nullptr;
     for (const HistoryRow& row : change.history) {
       if (row.bytes.size() > kValueBytesMax)
-        return refuse(change, "a row of its history has more than " + std::to_string(kValueBytesMax) + " bytes");
-      if (row.revision > kRevisionMax) return refuse(change, "a revision of its history is beyond 2^63");
+        return refuse(change, "a history row has more than " + std::to_string(kValueBytesMax) + " bytes");
+      if (row.revision > kRevisionMax) return refuse(change, "a history revision does not fit in 63 bits");
       if (before != nullptr && row.revision <= before->revision)
         return refuse(change, "revision " + std::to_string(row.revision) + " of its history comes after revision " +
                                   std::to_string(before->revision));
       before = &row;
     }
-    if (change.history_floor > kRevisionMax) return refuse(change, "the floor of its history is beyond 2^63");
+    if (change.history_floor > kRevisionMax) return refuse(change, "its history floor does not fit in 63 bits");
     keys.push_back(change.key);
   }
   std::ranges::sort(keys);
   const auto twice = std::ranges::adjacent_find(keys);
   if (twice == keys.end()) return {};
-  return refuse(*std::ranges::find(changes, *twice, &Change::key), "one call names it twice");
+  return refuse(*std::ranges::find(changes, *twice, &Change::key), "the key appears twice in one commit");
 }
 
 Result<void> Store::live_as(const std::string&) {
   return failure(ErrorCode::kFailedPrecondition, "STORE_NOT_MOVED",
-                 fmt::format("The store {} cannot be moved: it ends with its process.", describe()));
+                 fmt::format("The store {} cannot be moved: it exists only in the memory of its process.", describe()));
 }
 
 Result<void> check_history_rises(const Change& change, std::uint64_t last) {
   if (change.history.empty() || change.history.front().revision > last) return {};
   return refuse(change, "revision " + std::to_string(change.history.front().revision) +
-                            " is not above the newest of its history, " + std::to_string(last));
+                            " is not above the newest revision in its history, " + std::to_string(last));
 }
 
 std::string mint_epoch() { return random_hex<16>(); }

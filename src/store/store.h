@@ -1,14 +1,16 @@
-// store.h - bytes and versions, never rounds. The one interface that every backend implements, held to it by
-// tests/store.
+// store.h - versioned key-value storage: the interface of every backend, checked by the contract tests in tests/store.
 //
-// A store keeps records (key -> bytes under a version) and, for each record, rows of history that are appended with it,
-// in the same atomic commit. Who writes what into the bytes is the engine's affair.
+// A store holds records (a key, a version and bytes). Each record has history rows, which are appended in the same
+// atomic commit. The bytes are opaque; the store knows nothing about rounds.
 //
-// Threads: every function may be called from any thread, several at a time; each blocks until it knows its answer or
-// gives up by the backend's own time limit. The watch callback runs on a thread of the store and must not block or call
-// the store. Failure: kUnavailable "cannot be reached now, nothing happened" | kDataLoss "corrupt, or of a newer
-// version" | kResourceExhausted "full, or read-only" | kInvalidArgument "not a change: see check_changes". A commit
-// whose fate is not known is a CommitOutcome, not an error.
+// Threads: all functions may be called concurrently from any thread. Each blocks until it has a result or the backend's
+// timeout expires. The watch callback runs on a store thread and must not block or call the store.
+//
+// Errors (an unknown commit outcome is a CommitOutcome, not an error):
+//   kUnavailable        unreachable for now; nothing was changed
+//   kDataLoss           corrupt, or written by a newer version
+//   kResourceExhausted  full or read-only
+//   kInvalidArgument    invalid change; see check_changes()
 #pragma once
 
 #include <cstdint>
@@ -26,10 +28,10 @@
 
 namespace syzygy {
 
-// Compared whole: after a restore a counter can come twice, a version cannot.
+// Compare all fields: after a restore a counter can repeat, but a whole version cannot.
 struct Version {
-  std::string epoch;          // random id of this life of the store, minted when it was created: 32 hexadecimal digits
-  std::uint64_t counter = 0;  // rises with every commit of the store (gaps allowed)
+  std::string epoch;          // random id, generated when the store is created: 32 hexadecimal digits
+  std::uint64_t counter = 0;  // increases with every commit to the store; may have gaps
   std::string commit;         // random id of the commit: 16 hexadecimal digits
 
   friend bool operator==(const Version&, const Version&) = default;
@@ -40,7 +42,7 @@ struct Loaded {
   std::string bytes;
 };
 
-// One row of a record's history; (key, revision) is unique, revisions of a key are appended in rising order, from 1 on.
+// One row of a record's history. (key, revision) is unique; a key's revisions start at 1 and increase.
 struct HistoryRow {
   std::uint64_t revision = 0;
   std::string bytes;
@@ -50,13 +52,13 @@ struct HistoryRow {
 
 inline constexpr std::size_t kKeyBytesMax = 600;
 inline constexpr std::size_t kValueBytesMax = 16UZ << 20;  // of a record, and of a row of history
-// The highest number that a column of a database takes; what is asked beyond it is asked up to it.
+// The largest value of a database integer column. Larger query arguments are clamped to it.
 inline constexpr std::uint64_t kColumnMax = std::numeric_limits<std::int64_t>::max();
 
 // The least key that sorts after every key that starts with `prefix`.
 [[nodiscard]] std::string prefix_end(std::string_view prefix);
 
-// Members have initialisers so that a designated list may leave them out.
+// Members have initialisers so that designated initialisers may omit them.
 // NOLINTBEGIN(readability-redundant-member-init)
 struct Change {
   std::string key;                       // 1 to kKeyBytesMax bytes, any bytes
@@ -64,22 +66,22 @@ struct Change {
   std::string bytes = {};
   std::vector<HistoryRow> history = {};  // appended together with the record, or not at all
   std::uint64_t history_floor = 0;       // in the same commit, rows of the key with a lower revision are dropped
-  // Somebody waits for this: others get a hint. False for what nobody waits to see, as a renewed lease; a store that
-  // hints all the same only wastes time.
+  // Whether to notify the store's other users. False for changes that no watcher waits for, such as a lease renewal. A
+  // backend may notify anyway, which only costs time.
   bool hint = true;
 };
 // NOLINTEND(readability-redundant-member-init)
 
 enum class CommitOutcome : std::uint8_t {
-  kCommitted,  // durable: it survives SIGKILL of everything and a loss of power
+  kCommitted,  // durable: survives SIGKILL of all processes and a power failure
   kConflict,   // the record's version is not `expected`; nothing of this change happened
-  kUnknown,    // the connection died while committing: load, and look
+  kUnknown,    // the connection was lost during the commit; load the record to find out
 };
 
 struct CommitResult {
   CommitOutcome outcome = CommitOutcome::kUnknown;
-  Version version;  // of the record now, where kCommitted
-  // Where kConflict: what the record was then, so that nobody needs to load it. Nullopt: it is absent, or was not told.
+  Version version;  // for kCommitted: the record's new version
+  // For kConflict: the record as found, which saves a load. Nullopt if it is absent or the backend did not return it.
   std::optional<Loaded> held = {};  // NOLINT(readability-redundant-member-init): so that a list may leave it out
 };
 
@@ -88,15 +90,15 @@ struct Listed {
   Version version;
 };
 
-// A hint that `key` may have moved. Hints repeat, come late, and get lost; a poll backs them up.
+// Reports that `key` may have changed. Hints can be repeated, delayed or lost, so the caller must also poll.
 using Hint = std::function<void(const std::string& key, const Version& version)>;
 
-// One thing that an operator should know of a store.
+// One result of `syzygyd store check`.
 struct StoreFinding {
   enum class Verdict : std::uint8_t { kGood, kWarning, kBad };
   Verdict verdict = Verdict::kGood;
   std::string about;  // one or two words: "durability"
-  std::string text;   // a sentence; where it is not good, what to do
+  std::string text;   // the finding and, unless it is good, what to do
 };
 
 class Store {
@@ -105,75 +107,73 @@ class Store {
 
   virtual Result<std::optional<Loaded>> load(const std::string& key) = 0;
 
-  // Up to `limit` records whose key starts with `prefix` and sorts (bytewise) after `after`, in key order. Fewer than
-  // `limit`: the end.
+  // Up to `limit` records whose key starts with `prefix` and sorts (bytewise) after `after`, in key order. A short page
+  // is the last one.
   virtual Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) = 0;
 
   // Up to `limit` rows of `key` with a revision above `after`, in order.
   virtual Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) = 0;
 
-  // One result per change, in order. Changes are independent of each other: a conflict of one does not undo another. A
-  // backend may make them durable together (group commit). Two changes of one call never name the same key. Error:
-  // nothing of any change happened.
+  // Returns one result per change, in order. Changes are independent: a conflict in one does not undo another. A
+  // backend may make them durable together (group commit). Keys must be distinct. On an error, no change was applied.
   virtual Result<std::vector<CommitResult>> commit(std::span<const Change> changes) = 0;
 
-  // Sets the one callback for hints about commits of *other* users of this store. Replaces the one before; empty: none.
-  // Once it has returned, the one before is not running and will not run again.
+  // Sets the callback for hints about commits by *other* users of the store; an empty one clears it. After this
+  // returns, the previous callback is not running and is never called again.
   virtual void watch(Hint hint) = 0;
 
-  // Whether others may commit while this process has it open. If not, there are no hints, and nobody needs to poll.
+  // Whether other processes may commit while this one has the store open. If not, there are no hints and no need to
+  // poll.
   [[nodiscard]] virtual bool shared() const { return true; }
 
-  // The store's own time: what judges leases. May step; the caller keeps it from running backwards within a record.
+  // The store's clock, which decides lease expiry. It may jump; the caller keeps time monotonic within a record.
   virtual Result<Instant> now() = 0;
 
-  // Random id of this life of the store (Version::epoch of every commit from now on).
+  // The current epoch, which every later commit has as its Version::epoch.
   [[nodiscard]] virtual std::string epoch() const = 0;
 
-  // Names the server that answers and its line of data. Another value than before: it was restarted, or another one
-  // took its place, and what was acknowledged may be missing: a suspicion, not a verdict. Empty: there is nothing to
-  // suspect.
+  // Identifies the server process and its replication history. A new value means a restart or failover, so acknowledged
+  // commits may (but need not) be missing. Empty if the backend does not report it.
   [[nodiscard]] virtual std::string lineage() const { return {}; }
 
-  // Why it would refuse a commit at this moment, as far as its last answer told: read-only, full (refusal.h). Empty:
-  // nothing speaks against one, or the store cannot tell. Reads succeed all the same; now() keeps it true.
+  // Why a commit would fail now (read-only or full; see refusal.h), according to the latest response. Empty if no
+  // reason is known. Reads still succeed. Calling now() keeps the value current.
   [[nodiscard]] virtual std::string refuses_writes() const { return {}; }
 
-  // What whoever runs this store should know, each a sentence or two; for the log, when the daemon starts.
+  // Warnings for the operator, a sentence or two each, logged when the daemon starts.
   [[nodiscard]] virtual std::vector<std::string> warnings() const { return {}; }
 
   // For logs and the status page, without secrets: "sqlite:/var/lib/syzygy".
   [[nodiscard]] virtual std::string describe() const = 0;
 
-  // What `syzygyd store check` cannot see by using the store: versions, rights, settings, replication. May take
-  // seconds.
+  // The backend-specific part of `syzygyd store check`: versions, privileges, settings, replication. May take seconds.
   virtual Result<std::vector<StoreFinding>> examine() { return std::vector<StoreFinding>{}; }
 
-  // Who else holds the store open at this moment, as far as it can tell, in words for people. One that is not shared
-  // has nobody else.
+  // Describes the other processes that have the store open, as far as the backend can detect them. Empty if the store
+  // is not shared.
   virtual Result<std::vector<std::string>> others() { return std::vector<std::string>{}; }
 
-  // From now on the store lives under this epoch: so a store that was moved goes on as the same one, and one that was
-  // set aside and is taken back as another. REQUIRES: nobody else has it open.
+  // Sets the epoch. A moved store keeps its identity this way, and a retired store that is put back into use gets a new
+  // one. REQUIRES: no other process has the store open.
   virtual Result<void> live_as(const std::string& epoch);
 };
 
-// What a commit failed with says that the store is there and answers reads, and takes no writes: no renewal either.
+// Whether a commit error means that the store serves reads but rejects all writes, including lease renewals.
 bool takes_no_writes(const Error& error);
 
-// What every backend refuses before it touches anything: an empty or too long key, a key twice in one call, a value
-// that is too big, history whose revisions do not rise or do not fit 63 bits. kInvalidArgument, reason
-// STORE_CHANGE_INVALID.
+// The validation that every backend runs first. Rejects an empty, overlong or duplicate key, an oversized value, and
+// history revisions that do not increase or fit in 63 bits. Errors: kInvalidArgument, reason STORE_CHANGE_INVALID.
 Result<void> check_changes(std::span<const Change> changes);
 
-// The same refusal for a change whose history does not start above `last`, the newest revision its record ever had.
+// Returns the same error if the change's history does not start above `last`, the highest revision of its record so
+// far.
 Result<void> check_history_rises(const Change& change, std::uint64_t last);
 
 // Fresh random ids for Version: 32 and 16 lower-case hexadecimal digits.
 std::string mint_epoch();
 std::string mint_commit();
 
-// The machine's clock (CLOCK_REALTIME): now() of the stores that live on this machine.
+// The local clock (CLOCK_REALTIME), which embedded stores use for now().
 Instant system_now();
 
 }  // namespace syzygy

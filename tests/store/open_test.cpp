@@ -30,7 +30,7 @@ TEST(OpenStore, WhatIsNoAddressIsRefusedWithTheKindsThatThereAre) {
     EXPECT_NE(opened.error().message.find("sqlite:/DIR"), std::string::npos) << opened.error().message;
     EXPECT_EQ(opened.error().message.find("hidden"), std::string::npos) << opened.error().message;
   }
-  EXPECT_NE(check_store("sqlite:").error().message.find("lacks its directory"), std::string::npos);
+  EXPECT_NE(check_store("sqlite:").error().message.find("requires a directory"), std::string::npos);
   EXPECT_FALSE(check_store("memory:x"));
   for (const char* address : {"postgresql://u:hidden@h/d?schema=Not%20plain", "postgresql://u:hidden@h/d?schema=",
                               "postgresql://u:hidden@h/d?schema=pg_catalog", "postgresql://u:hidden@h/d?timeout=0",

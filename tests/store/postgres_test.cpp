@@ -123,7 +123,7 @@ TEST(PostgresErrors, AFullNotifyQueueIsTriedAgain) {
   const pg::Failure full{pg::Failure::Kind::kRefused, "54000", "ERROR: too many notifications in the NOTIFY queue"};
   const Error error = pg::error_of(full, pg::Address{});
   EXPECT_EQ(error.code, ErrorCode::kUnavailable);
-  EXPECT_THAT(error.message, HasSubstr("tried again"));
+  EXPECT_THAT(error.message, HasSubstr("can be retried"));
 }
 
 TEST_F(PostgresStoreTest, ManyMakeTheSchemaAtOnceAndOneDoes) {
@@ -155,7 +155,7 @@ TEST_F(PostgresStoreTest, ANewerSchemaIsRefusedByTheDaemonThatRunsAndByTheOneTha
   for (const Error& error : {again.error(), store->load("a").error(), store->commit({&change, 1}).error()}) {
     EXPECT_EQ(error.code, ErrorCode::kDataLoss);
     EXPECT_EQ(error.reason, "STORE_NEWER");
-    EXPECT_THAT(error.message, HasSubstr("of version 2, made by a newer syzygyd; this one knows 1"));
+    EXPECT_THAT(error.message, HasSubstr("version 2 and was created by a newer syzygyd; this one supports version 1"));
   }
   EXPECT_EQ(ask("select count(*) from " + table("record")), "1");
 }
@@ -496,7 +496,7 @@ TEST_F(PostgresStoreTest, ItSaysWhatAnOperatorShouldKnow) {
   ASSERT_TRUE(found) << found.error().message;
   std::map<std::string, StoreFinding> about;
   for (const StoreFinding& finding : *found) about[finding.about] = finding;
-  EXPECT_THAT(about["version"].text, HasSubstr("schema " + backend_.schema() + " of version 1"));
+  EXPECT_THAT(about["version"].text, HasSubstr("schema " + backend_.schema() + " at version 1"));
   EXPECT_EQ(about["durability"].verdict, StoreFinding::Verdict::kBad);  // the test's server does not fsync
   EXPECT_EQ(about["hints"].text, "pushed by LISTEN");
   const test::Pooler pooler(server());
@@ -595,7 +595,7 @@ TEST_F(PostgresServerTest, AServerThatTakesNoWritesIsSaidToBeReadOnly) {
   const auto starts = open(url());
   ASSERT_FALSE(starts);
   EXPECT_EQ(starts.error().code, ErrorCode::kUnavailable);
-  EXPECT_THAT(starts.error().message, HasSubstr("must be written to"));
+  EXPECT_THAT(starts.error().message, HasSubstr("must be writable"));
   server_.sql("postgres", "alter system reset default_transaction_read_only");
   server_.sql("postgres", "select pg_reload_conf()");
   EXPECT_TRUE(eventually([&] { return increment(*store, "counter").has_value(); }));
@@ -614,7 +614,7 @@ TEST_F(PostgresServerTest, AFailoverLosesNothingThatASynchronousStandbyHas) {
   // A replica alone cannot hold the store.
   const auto replica = open(standby->url("postgres") + "?timeout=10");
   ASSERT_FALSE(replica);
-  EXPECT_THAT(replica.error().message, HasSubstr("must be written to"));
+  EXPECT_THAT(replica.error().message, HasSubstr("must be writable"));
 
   const auto store = opened(both);
   ASSERT_TRUE(store);

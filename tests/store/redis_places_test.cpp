@@ -88,7 +88,7 @@ TEST(RedisCluster, TheStoreIsFoundAgainWhenItsSlotMoves) {
   const auto waits = store->commit({&change, 1});
   ASSERT_FALSE(waits);
   EXPECT_EQ(waits.error().code, ErrorCode::kUnavailable);
-  EXPECT_THAT(waits.error().message, HasSubstr("moving the slot"));
+  EXPECT_THAT(waits.error().message, HasSubstr("moving the store's hash slot"));
   EXPECT_THAT(keys_of(*store, "", 10), ElementsAre("a", "b"));
 
   RedisCluster::move_keys(slot, from, to);
@@ -233,7 +233,7 @@ TEST_F(RedisTlsTest, WhoeverTheCaSignedForThisHostIsTrusted) {
   EXPECT_THAT(refusal_of("redis://" + server.address() + "/").message, HasSubstr("rediss://"));
   // A server without TLS takes the handshake for the beginning of a command, and waits for more.
   EXPECT_THAT(refusal_of(RedisServer::shared().url("timeout=300ms").replace(0, 5, "rediss")).message,
-              HasSubstr("speak no TLS"));
+              HasSubstr("has TLS enabled"));
   error = refusal_of("rediss://" + server.address() + "/?ca=/no/such/file");
   EXPECT_EQ(error.code, ErrorCode::kInvalidArgument);
   EXPECT_THAT(error.message, HasSubstr("/no/such/file"));

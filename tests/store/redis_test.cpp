@@ -66,7 +66,7 @@ TEST(RedisUrl, NeedsOnlyAHost) {
 
 TEST(RedisUrl, WhatCannotBeMeantIsRefusedWithoutAnyPassword) {
   const std::vector<std::pair<std::string, std::string>> bad = {
-      {"redis:/host", "does not begin"},
+      {"redis:/host", "must begin with"},
       {"redis://", "host is empty"},
       {"redis://:hunter2@", "host is empty"},
       {"redis://me:hunter2@host:0", "port of host 'host'"},
@@ -74,17 +74,17 @@ TEST(RedisUrl, WhatCannotBeMeantIsRefusedWithoutAnyPassword) {
       {"redis://me:hunter2@ho st", "characters"},
       {"redis://me:hunter2/x@host", "percent-encode"},
       {"redis://me:hunter2%zz@host", "%25"},
-      {"redis://me:hunter2@host/x", "number of a database"},
-      {"redis://me:hunter2@host?password=hunter2", "option that is not known"},
+      {"redis://me:hunter2@host/x", "database number"},
+      {"redis://me:hunter2@host?password=hunter2", "unknown option"},
       {"redis://me:hunter2@host?timeout=1", "50ms to 60s"},
       {"redis://me:hunter2@host?timeout=10h", "50ms to 60s"},
       {"redis://me:hunter2@host?prefix=a}b", "letters"},
       {"redis://me:hunter2@host?allow-eviction=maybe", "true or false"},
       {"redis://me:hunter2@host?password-file=/x", "a password and a password-file"},
-      {"redis://me:hunter2@host?master=main", "belongs to redis+sentinel"},
+      {"redis://me:hunter2@host?master=main", "requires redis+sentinel"},
       {"redis+sentinel://me:hunter2@host", "needs ?master="},
-      {"redis://me:hunter2@host?ca=/x", "belong to rediss://"},
-      {"rediss://me:hunter2@host?cert=/x", "belong together"},
+      {"redis://me:hunter2@host?ca=/x", "require rediss://"},
+      {"rediss://me:hunter2@host?cert=/x", "given together"},
       {"redis://[::1", "bracket"},
       {"redis://host#x", "%23"},
   };

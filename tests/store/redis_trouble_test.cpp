@@ -192,7 +192,7 @@ TEST(RedisTrouble, AnEvictingServerIsRefusedUnlessThatIsAccepted) {
   EXPECT_THAT(error.message, HasSubstr("allow-eviction=true"));
   const auto store = open_redis(server.url("allow-eviction=true"));
   ASSERT_TRUE(store);
-  EXPECT_THAT(store->warnings(), Contains(HasSubstr("may evict rounds")));
+  EXPECT_THAT(store->warnings(), Contains(HasSubstr("may evict active rounds")));
   // Our keys have no time to live: these policies leave them alone.
   server.ask({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
   EXPECT_TRUE(open_redis(server.url()));
@@ -207,7 +207,7 @@ TEST(RedisTrouble, WarnsOfWhatMayBeLost) {
   RedisServer server({"appendfsync everysec"});
   EXPECT_THAT(open_redis(server.url())->warnings(), Contains(HasSubstr("appendfsync everysec")));
   server.ask({"ACL", "SETUSER", "default", "-config"});
-  EXPECT_THAT(open_redis(server.url())->warnings(), Contains(HasSubstr("does not tell its appendfsync")));
+  EXPECT_THAT(open_redis(server.url())->warnings(), Contains(HasSubstr("does not report its appendfsync")));
   RedisServer forgetful({"appendonly no"});
   EXPECT_THAT(open_redis(forgetful.url())->warnings(), Contains(HasSubstr("no append-only file")));
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(forgetful.port())});
@@ -240,11 +240,12 @@ TEST(RedisTrouble, PasswordsAndUsers) {
 
 TEST(RedisTrouble, AUserMayHaveNoPasswordAndAServerMayHaveNone) {
   RedisServer server;
-  EXPECT_THAT(refusal_of("redis://nobody@" + server.address()).message, HasSubstr("does not know this user"));
+  EXPECT_THAT(refusal_of("redis://nobody@" + server.address()).message,
+              HasSubstr("rejected the user name or password"));
   ASSERT_EQ(server.ask({"ACL", "SETUSER", "open", "on", "nopass", "allkeys", "allchannels", "+@all", "-select"}), "OK");
   EXPECT_TRUE(open_redis("redis://open@" + server.address()));
   EXPECT_EQ(refusal_of("redis://open@" + server.address() + "/1").reason, "STORE_PERMISSION");
-  EXPECT_THAT(refusal_of("redis://:hunter2@" + server.address()).message, HasSubstr("Leave the password out"));
+  EXPECT_THAT(refusal_of("redis://:hunter2@" + server.address()).message, HasSubstr("Remove the password"));
 }
 
 // The line in docs/operating/redis.md is enough, and one word less is a clear refusal.
