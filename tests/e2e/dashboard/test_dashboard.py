@@ -27,7 +27,7 @@ class Dashboard(DashboardCase):
     def test_a_round_from_the_first_join_to_its_outcome_without_a_reload(self) -> None:
         show = self.browser
         self.show("orders")
-        show.wait_text("#detail", "Nothing is known of this target yet.")
+        show.wait_text("#detail", "This target has no data yet.")
         steps = ["0001_one", "0002_two", "0003_three"]
         roster = {"roster": ["ap-south", "eu-west", "us-east"]}
         self.api.post(
@@ -64,7 +64,7 @@ class Dashboard(DashboardCase):
         show.wait_text('.path [aria-current="step"]', "Succeeded")
         show.wait_text('#targets a[aria-current="page"]', "Succeeded")
         show.wait_text(".events", "The round succeeded")
-        show.wait_text(".events", "ap-south came by")
+        show.wait_text(".events", "ap-south ran with nothing pending")
         self.assertIn("Succeeded", show.run("return document.getElementById('announce').textContent;"), "said to screen readers")
         self.still_the_same_page()
         self.assertEqual(show.complaints(), [])
@@ -121,7 +121,7 @@ class Dashboard(DashboardCase):
         show.wait_text(".party", HOSTILE % "party")
         show.wait_text(".party", HOSTILE % "surplus")
         show.wait_text(".steps", HOSTILE % "step")
-        show.wait_text("#detail", "Severed: " + HOSTILE % "sever")
+        show.wait_text("#detail", "Aborted: " + HOSTILE % "sever")
         show.wait_text("#detail", HOSTILE % "pin")
         show.wait_text(".events", HOSTILE % "actor")
         show.wait_text("tbody", HOSTILE % "visitor")
@@ -184,7 +184,7 @@ class Dashboard(DashboardCase):
         show.run("window.loaded_once = true;")
         daemon.kill()
         show.wait_text("#connection", "Connection lost")
-        show.wait_text("#banner", "What you see may be old")
+        show.wait_text("#banner", "may be out of date")
         self.assertIn("eu-west", show.text(".party"), "what was known stays")
         daemon.start()
         show.wait_text("#connection", "Live")
@@ -204,12 +204,12 @@ class Dashboard(DashboardCase):
         self.addCleanup(daemon.close)
         Api(daemon.url, "right-token-0123456789").join("guarded", "eu-west", ["0001"], {"parties": 2})
         show.open(daemon.url)
-        show.wait_text("#connection", "Token needed")
-        show.wait_text("#sign-in", "bearer token")
+        show.wait_text("#connection", "Token required")
+        show.wait_text("#sign-in", "access token")
         self.assertNotIn("guarded", show.text("body"))
         show.type("#token", "wrong-token")
         show.click("#sign-in button")
-        show.wait_text("#banner", "not this daemon's")
+        show.wait_text("#banner", "token is invalid")
         show.type("#token", "right-token-0123456789")
         show.click("#sign-in button")
         show.wait_text("h1", "guarded")
@@ -231,7 +231,7 @@ class Dashboard(DashboardCase):
         for role, offered in (("viewer", False), ("operator", True), ("party", False)):
             show.open(daemon.url)
             show.run("sessionStorage.clear(); location.reload();")
-            show.wait_text("#connection", "Token needed")
+            show.wait_text("#connection", "Token required")
             show.type("#token", role)
             show.click("#sign-in button")
             show.wait_text('[data-party="eu-west"]', "present")

@@ -73,7 +73,7 @@ class OnCall(DashboardCase):
         self.show("missed")
         show.wait_text(".cause .sentence", "Waits for ap-south, which was in the last round and has not come.")
         show.wait_text(".cause .counts", "1 missing")
-        show.wait_text(".cause .clocks", "Gives up at")
+        show.wait_text(".cause .clocks", "Times out at")
         show.wait_text('.party[data-party="ap-south"]', "missing")
         self.assertEqual(len(show.all(".party")), 2 + 2, "one tile for each party of both rounds")
         show.click('.cause [data-do="copy"]')
@@ -104,7 +104,7 @@ class OnCall(DashboardCase):
         order = show.run("return [...document.querySelectorAll('#targets [data-attention]')].map((n) => n.dataset.attention);")
         self.assertEqual(order, ["NEEDS_SOMEBODY", "WAITS", "WORKS", "QUIET"])
         needs = len(show.all('#targets [data-attention="NEEDS_SOMEBODY"] a'))
-        show.wait_text("#needs", f"{needs} need")
+        show.wait_text("#needs", f"{needs} require")
         self.assertIn(f"({needs})", show.run("return document.title;"))
         self.assertNotIn("sqlite", show.text("header"), "where the store is helps nobody who is on call")
 
@@ -171,7 +171,7 @@ class OnCall(DashboardCase):
         self.show("without")
         show.wait_text('[data-party="ap-south"]', "missing")
         show.click('[data-act="excuse"]')
-        show.wait_text("#act", "Go on without ap-south")
+        show.wait_text("#act", "Continue without ap-south")
         show.click('#act [data-do="close"]')
         self.assertNotIn("excuses", self.state("without"), "nothing is done by looking")
         self.act('[data-act="excuse"]', "its cluster is down")
@@ -181,7 +181,7 @@ class OnCall(DashboardCase):
         self.assertEqual((excuse["party"], excuse["reason"]), ("ap-south", "its cluster is down"))
         self.act('[data-act="await"]', "it is back")
         show.click('#act [type="submit"]')
-        show.wait_text(".events", "ap-south is excused no longer: it is back (by Ada)")
+        show.wait_text(".events", "ap-south is no longer excused: it is back (by Ada)")
 
     def test_shows_which_releases_run_and_what_holds_the_gate(self) -> None:
         show = self.browser
@@ -196,7 +196,9 @@ class OnCall(DashboardCase):
         self.api.post("/v1/targets/gated/vote", {**vote, "planHash": self.state("gated")["rounds"][0]["planHash"][:12]})
         show.wait_text('.party[data-party="dba"]', "reviewed")
         show.wait_text(".cause .sentence", "the release gate is shut: 1 instance of v41 in eu-west runs")
-        show.wait_text("tr[data-holds]", "v41 holds the gate")
+        show.wait_text("tr[data-holds]", "v41 blocks the gate")
+        show.wait_text(".head .pill", "Held")
+        show.wait_text('#targets [data-target="gated"] .pill', "Held")
         self.assertEqual(len(show.all("tr[data-running]")), 2)
         self.act('[data-act="open"]', "the old instance is a test")
         show.click('#act [type="submit"]')
@@ -210,16 +212,20 @@ class OnCall(DashboardCase):
         show.wait_text('[data-party="eu-west"]', "present")
         self.act('[data-act="sever"]', "released by mistake")
         show.click('#act [type="submit"]')
-        show.wait_text('.path [aria-current="step"]', "Dissolved")
+        show.wait_text('.path [aria-current="step"]', "Aborted")
         self.assertEqual(self.state("given-up")["rounds"][0]["severReason"], "released by mistake")
 
     def test_says_how_an_indeterminate_round_ended(self) -> None:
         show = self.browser
+        older = self.api.apply("older-failure", self.api.join("older-failure", "eu-west", ["0001"], {"parties": 1}))
+        older.confirm()
+        older.report("RESULT_FAILED", failedStep="0001", message="syntax error")
         run = self.api.apply("unknown", self.api.join("unknown", "eu-west", ["0001"], {"parties": 1}))
         run.confirm()
         run.report("RESULT_INDETERMINATE", message="0001.sql:3: ERROR: out of memory")
         self.show("unknown")
         show.wait_text('[data-outcome="INDETERMINATE"]', "0001.sql:3: ERROR: out of memory")
+        wait_until("it is listed first", lambda: show.run("return document.querySelector('#targets a')?.dataset.target;") == "unknown")
         self.act('[data-act="resolve"]', "the table is there")
         show.click('#act [value="ROUND_STATE_SUCCEEDED"]')
         show.click('#act [name="gone"]')

@@ -9,7 +9,7 @@ const mayAct = () => !['viewer', 'party'].includes(role) && sessionStorage.getIt
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
 
-const excuseButton = (target, name) => act('excuse', 'Go on without it…', {party: name, target: target.name});
+const excuseButton = (target, name) => act('excuse', 'Continue without it…', {party: name, target: target.name});
 
 // Beside the sentence that says why it stands still.
 function actionsFor(target, cause, round) {
@@ -17,66 +17,66 @@ function actionsFor(target, cause, round) {
   const of = {target: target.name, round: round.id};
   const missing = cause.missing || [];
   const buttons = [
-    key === 'GATHERING' && missing.length === 1 ? act('excuse', `Go on without ${missing[0]}…`, {...of, party: missing[0]}) : null,
-    key === 'GATHERING' ? act('sever', 'Give this round up…', of) : null,
-    ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Ask it to stop…', of) : null,
+    key === 'GATHERING' && missing.length === 1 ? act('excuse', `Continue without ${missing[0]}…`, {...of, party: missing[0]}) : null,
+    key === 'GATHERING' ? act('sever', 'Abort round…', of) : null,
+    ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Stop migration…', of) : null,
     // With a database, resolving claims its fence first, which only the command can.
-    key === 'INDETERMINATE' && !target.binding ? act('resolve', 'Say how it ended…', of) : null,
+    key === 'INDETERMINATE' && !target.binding ? act('resolve', 'Resolve…', of) : null,
   ].filter(Boolean);
   return buttons.length ? h('p', {class: 'actions'}, buttons) : null;
 }
 
 const ACTS = {
   excuse: {
-    title: (d) => `Go on without ${d.party}`,
-    what: (d) => `${d.target} no longer waits for ${d.party}. If everybody else is here, the migration is applied at once. ` +
-      `${d.party} finds it applied when it comes.`,
+    title: (d) => `Continue without ${d.party}`,
+    what: (d) => `${d.target} will stop waiting for ${d.party}. If all other parties have joined, the migration can start immediately. ` +
+      `${d.party} will then have nothing to apply.`,
     fields: () => [
-      h('label', null, 'For how long', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]
+      h('label', null, 'Duration', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]
         .map(([value, text]) => h('option', {value, selected: value === '7200s'}, text)))),
     ],
-    button: 'Go on without it',
+    button: 'Excuse party',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party, reason: form.reason}, excuseFor: form.for, newName: true}),  // the daemon named it, nobody typed it
   },
   await: {
     title: (d) => `Wait for ${d.party} again`,
-    what: (d) => `From now on ${d.target} counts ${d.party} as before.`,
+    what: (d) => `${d.party} will count towards the quorum of ${d.target} again.`,
     fields: () => [],
-    button: 'Wait for it',
+    button: 'End excuse',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party}, excuseFor: '0s'}),
   },
   gone: {
-    title: (d) => `The silent instances of ${d.party} have ended`,
-    what: () => 'They fell silent, and nobody here knows whether they still run. Look first: old code that runs breaks when its column goes.',
-    fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I made sure that they no longer run')],
-    button: 'They have ended',
+    title: (d) => `Confirm that the silent instances of ${d.party} have stopped`,
+    what: () => 'These instances stopped reporting but may still be running. Check first: a post-deploy migration can break old code.',
+    fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I have verified that they are not running')],
+    button: 'Confirm',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmGone: d.party}),
   },
   open: {
-    title: (d) => `Let the round of ${d.target} pass`,
-    what: () => 'It is applied whatever runs. Instances of older releases may fail from then on, and the application cannot be rolled back.',
+    title: (d) => `Open the release gate for ${d.target}`,
+    what: () => 'The migration will run even if older releases are still running. Their instances may fail, and the application cannot be rolled back.',
     fields: () => [],
-    button: 'Let it pass',
+    button: 'Open gate',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), open: true}),
   },
   sever: {
-    title: (d) => `Stop the round of ${d.target}`,
-    what: () => 'A round that gathers is given up at once, and every pipeline that waits in it ends with exit code 83. ' +
-      'One that is being applied is asked to stop: what was committed stays.',
+    title: (d) => `Abort the round of ${d.target}`,
+    what: () => 'A waiting round is cancelled immediately, and its pipelines exit with code 83. ' +
+      'A running migration is asked to stop; committed steps are not rolled back.',
     fields: () => [],
-    button: 'Stop it',
+    button: 'Abort',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/sever`, {...common(), ...(d.round ? {roundId: d.round} : {})}),
   },
   resolve: {
-    title: (d) => `Say how the round of ${d.target} ended`,
-    what: () => 'Nobody knows how it ended, so the target is held. Look at what the lost run did, make sure that it no longer runs, then say it here.',
+    title: (d) => `Resolve the round of ${d.target}`,
+    what: () => 'The outcome is unknown, so the target is blocked. Verify that the lost run has stopped, check what it changed, then record the outcome.',
     fields: () => [
-      h('fieldset', null, h('legend', null, 'It'),
-        h('label', null, h('input', {type: 'radio', name: 'as', value: 'ROUND_STATE_SUCCEEDED', required: true}), 'succeeded: everything is there'),
-        h('label', null, h('input', {type: 'radio', name: 'as', value: 'ROUND_STATE_FAILED', required: true}), 'failed: it may be tried again')),
-      h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'gone', required: true}), 'I made sure that its processes and sessions are gone'),
+      h('fieldset', null, h('legend', null, 'Outcome'),
+        h('label', null, h('input', {type: 'radio', name: 'as', value: 'ROUND_STATE_SUCCEEDED', required: true}), 'Succeeded: all changes were applied'),
+        h('label', null, h('input', {type: 'radio', name: 'as', value: 'ROUND_STATE_FAILED', required: true}), 'Failed: it can be retried')),
+      h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'gone', required: true}), 'I have verified that its processes and sessions have ended'),
     ],
-    button: 'That is how it ended',
+    button: 'Record outcome',
     send: async (d, form, common) => {
       const path = `v1/targets/${encodeURIComponent(d.target)}/resolve`;
       const begun = await post(path, {...common(), roundId: d.round, revision: d.revision, phase: 'PHASE_BEGIN'});
@@ -91,7 +91,7 @@ async function post(path, body) {
   const response = await fetch(path, {method: 'POST', headers: {...headers(), 'Content-Type': 'application/json'}, body: JSON.stringify(body)});
   const answer = await response.json().catch(() => ({}));
   if (response.ok) return answer;
-  const detail = answer.detail || `The daemon answered ${response.status}.`;
+  const detail = answer.detail || `The daemon returned HTTP ${response.status}.`;
   throw response.status === 403 || response.status === 401 ? new Denied(detail) : new Refused(detail);
 }
 
@@ -110,7 +110,7 @@ function openAct(details) {
     h('h2', {id: 'act-title'}, how.title(d)),
     h('p', null, how.what(d)),
     how.fields(d),
-    h('label', null, 'Why', h('input', {name: 'reason', required: true, maxlength: '500', autocomplete: 'off', placeholder: 'Kept in the history'})),
+    h('label', null, 'Reason', h('input', {name: 'reason', required: true, maxlength: '500', autocomplete: 'off', placeholder: 'Recorded in the history'})),
     h('label', null, 'Your name', h('input', {name: 'actor', required: true, maxlength: '100', autocomplete: 'name'})),
     said,
     h('p', {class: 'actions'}, submit, h('button', {type: 'button', class: 'plain', 'data-do': 'close'}, 'Cancel')));
@@ -127,7 +127,7 @@ function openAct(details) {
     } catch (error) {
       if (error instanceof Denied) sessionStorage.setItem(DENIED_KEY, sessionStorage.getItem(TOKEN_KEY) || '-');
       said.textContent = error instanceof Refused ? error.message
-        : 'The daemon did not answer, so it is not known whether this was done. Look at the history before you try again.';
+        : 'The daemon did not respond, so the outcome is unknown. Check the history before you try again.';
       said.hidden = false;
       draw();
     } finally {

@@ -2,10 +2,10 @@
 
 // In this order, in the list and in the header.
 const ATTENTION = {
-  NEEDS_SOMEBODY: {title: 'Needs somebody', tone: 'bad', count: (n) => `${n} need${n === 1 ? 's' : ''} you`},
-  WAITS: {title: 'Waits', tone: 'wait', count: (n) => `${n} wait${n === 1 ? 's' : ''}`},
-  WORKS: {title: 'Works', tone: 'work', count: (n) => `${n} work${n === 1 ? 's' : ''}`},
-  QUIET: {title: 'Quiet', tone: 'neutral', count: (n) => `${n} quiet`},
+  NEEDS_SOMEBODY: {title: 'Action required', tone: 'bad', count: (n) => `${n} require${n === 1 ? 's' : ''} action`},
+  WAITS: {title: 'Waiting', tone: 'wait', count: (n) => `${n} waiting`},
+  WORKS: {title: 'Running', tone: 'work', count: (n) => `${n} running`},
+  QUIET: {title: 'Idle', tone: 'neutral', count: (n) => `${n} idle`},
 };
 
 // Of a target, or of its summary: why it is as it is (proto: Cause).
@@ -27,25 +27,27 @@ function haystack(summary) {
   let text = haystacks.get(summary);
   if (text === undefined) {
     const cause = causeOf(summary);
-    text = [summary.name, state(summary.state).text, ATTENTION[attentionOf(summary)].title, summary.text, cause.text, cause.step,
+    text = [summary.name, badge(summary).text, ATTENTION[attentionOf(summary)].title, summary.text, cause.text, cause.step,
       ...(cause.here || []), ...(cause.missing || []), ...(cause.counts || [])].join('\n').toLowerCase();
     haystacks.set(summary, text);
   }
   return text;
 }
 
-// All words, anywhere: "failed 0042", "waits ap-south".
+// All words, anywhere: "failed 0042", "waiting ap-south".
 function matches(text, wanted) {
   return wanted.toLowerCase().split(/\s+/).every((word) => text.includes(word));
 }
 
-// Attention -> summaries. Who waits longest comes first; the others stand by name, where they are found again.
+// Attention -> summaries. Indeterminate targets come first, then the longest waits. Running and idle targets are sorted
+// by name.
 function grouped(wanted) {
   const groups = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, []]));
   for (const summary of known.targets.values()) if (matches(haystack(summary), wanted)) groups[attentionOf(summary)].push(summary);
   const since = (summary) => Date.parse(causeOf(summary).since || summary.changedAt || 0);
   const name = (a, b) => (a.name < b.name ? -1 : 1);
-  for (const key of ['NEEDS_SOMEBODY', 'WAITS']) groups[key].sort((a, b) => since(a) - since(b) || name(a, b));
+  const blocked = (summary) => Number(state(summary.state).key === 'INDETERMINATE');
+  for (const key of ['NEEDS_SOMEBODY', 'WAITS']) groups[key].sort((a, b) => blocked(b) - blocked(a) || since(a) - since(b) || name(a, b));
   for (const key of ['WORKS', 'QUIET']) groups[key].sort(name);
   return groups;
 }

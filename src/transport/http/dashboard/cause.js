@@ -11,7 +11,7 @@ let copied = '';  // the command that was copied a moment ago
 function command(text) {
   const pieces = text.split(PLACEHOLDER);
   return h('div', {class: 'command'},
-    h('code', {tabindex: '0'}, pieces.map((piece, i) => (i % 2 ? h('mark', {title: 'Put your own here'}, piece) : piece))),
+    h('code', {tabindex: '0'}, pieces.map((piece, i) => (i % 2 ? h('mark', {title: 'Replace this value'}, piece) : piece))),
     h('button', {type: 'button', class: 'plain', 'data-do': 'copy', 'data-text': text, 'aria-label': `Copy: ${text}`}, text === copied ? 'Copied' : 'Copy'));
 }
 
@@ -21,14 +21,14 @@ function clocks(cause, round) {
     return left > 0 ? h('li', null, words, ' ', clock(timestamp), h('span', {class: 'quiet'}, `, in ${span(left)}`)) : null;
   };
   const {key} = state(round && round.state);
-  const how = key === 'GATHERING' ? 'Waits since ' : ENDS.includes(key) || !key ? 'Since ' : 'Works since ';
+  const how = key === 'GATHERING' ? 'Waiting since ' : ENDS.includes(key) || !key ? 'Since ' : 'Running since ';
   const applier = !ENDS.includes(key) && round && round.applier;
   const lease = applier ? Date.parse(known.target.now) + milliseconds(applier.leaseLeft) - now() : 0;
   return [
     cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${span(now() - Date.parse(cause.since))}`)) : null,
-    until('Gives up at', cause.givesUpAt),
-    until('Tries again at', cause.nextAttemptAt),
-    lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed while it lives')) : null,
+    until('Times out at', cause.givesUpAt),
+    until('Next attempt at', cause.nextAttemptAt),
+    lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed automatically')) : null,
   ].filter(Boolean);
 }
 
@@ -44,11 +44,11 @@ function causeSection(target) {
   const counts = cause.counts || [];
   const times = clocks(cause, round);
   const next = cause.next || [];
-  return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Why, and what to type'},
+  return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
     h('p', {class: 'sentence'}, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
     next.length ? h('ol', {class: 'next'}, next.map((n) => h('li', null, n.does ? h('p', {class: 'does'}, n.does, ':') : null, command(n.command)))) : null,
-    next.some((n) => PLACEHOLDER.test(n.command)) ? h('p', {class: 'quiet small'}, 'What is marked is yours to fill in.') : null,
+    next.some((n) => PLACEHOLDER.test(n.command)) ? h('p', {class: 'quiet small'}, 'Replace the highlighted values.') : null,
     round && actionsFor(target, cause, round));
 }

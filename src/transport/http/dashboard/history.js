@@ -4,7 +4,7 @@ const ROUNDS_SHOWN = 8;
 const EVENTS_SHOWN = 40;
 
 const KINDS = {
-  all: ['Everything', () => true],
+  all: ['All', () => true],
   outcomes: ['Rounds', (e, kind) => /^(ROUND_|APPLIER_|SEVERED|DIVERGED|CONVERGED|RESOLUTION)/.test(kind)],
   parties: ['Parties', (e, kind) => kind.startsWith('PARTY_')],
   operators: ['Operators', (e, kind) => Boolean(e.actor) || ['PIN_SET', 'EXCUSED', 'EXCUSE_ENDED', 'ACKNOWLEDGED'].includes(kind)],
@@ -15,11 +15,13 @@ const past = {kind: 'all', text: '', shown: EVENTS_SHOWN, rounds: ROUNDS_SHOWN};
 function eventText(event) {
   const kind = short(event.kind, 'EVENT_KIND_');
   if (kind === 'ROUND_MOVED') {
-    return `The round ${MOVES[short(event.stateTo, 'ROUND_STATE_')] || 'moved'}${event.text ? `: ${event.text}` : ''}`;
+    return `The round ${MOVES[short(event.stateTo, 'ROUND_STATE_')] || 'changed state'}${event.text ? `: ${event.text}` : ''}`;
   }
+  if (kind === 'RELEASE_CAME' && event.text) return `First ${event.text} instance in ${event.party} started`;
+  if (kind === 'RELEASE_GONE' && event.text) return `Last ${event.text} instance in ${event.party} stopped`;
   const words = EVENTS[kind] || kind.toLowerCase().replaceAll('_', ' ');
   const whole = event.party && words[0] === words[0].toLowerCase() ? `${event.party} ${words}` : words;
-  return [whole, event.token && kind === 'APPLIER_GRANTED' ? ` under token ${event.token}` : '', event.text ? `: ${event.text}` : '',
+  return [whole, event.token && kind === 'APPLIER_GRANTED' ? ` with fencing token ${event.token}` : '', event.text ? `: ${event.text}` : '',
     event.actor ? ` (by ${event.actor})` : ''].join('');
 }
 
@@ -44,7 +46,7 @@ function roundsList(target) {
   return [
     h('h2', null, 'Rounds'),
     h('ol', {class: 'rounds'}, rounds.slice(0, past.rounds).map((round) => {
-      const s = state(round.state);
+      const s = badge((known.target.rounds || []).find((r) => r.id === round.id && r.state === round.state) || round);
       return h('li', {'data-key': round.id}, h('a', {href: hashOf(target, round.id), 'data-round-link': round.id},
         pill(s.text, s.tone), h('span', {class: 'when'}, clock(round.at)),
         h('span', {class: 'quiet'}, [round.applier ? `applier ${round.applier}` : '', plural(round.parties.size, 'party', 'parties'), round.text].filter(Boolean).join(' · '))));
@@ -68,12 +70,12 @@ function historyCard(target) {
   });
   return h('section', {class: 'card', 'data-key': 'history'},
     known.round ? null : roundsList(target.name),
-    h('h2', null, 'What happened'),
-    h('div', {class: 'kinds', role: 'group', 'aria-label': 'Show of the history'},
+    h('h2', null, 'History'),
+    h('div', {class: 'kinds', role: 'group', 'aria-label': 'Filter the history'},
       Object.entries(KINDS).map(([key, [title]]) => h('button',
         {type: 'button', class: 'plain', 'data-do': 'kind', 'data-kind': key, 'aria-pressed': String(key === past.kind)}, title)),
       h('input', {type: 'search', id: 'past', placeholder: 'Party, step or word', 'aria-label': 'Search the history', autocomplete: 'off', spellcheck: 'false'})),
     lines.length ? h('ol', {class: 'events'}, lines)
-      : h('p', {class: 'quiet nothing'}, known.events.length ? 'Nothing of that kind among what was loaded.' : 'Nothing yet.'),
+      : h('p', {class: 'quiet nothing'}, known.events.length ? 'No loaded events match.' : 'No events yet.'),
     found.length > past.shown || known.more ? h('button', {type: 'button', class: 'plain', 'data-do': 'earlier'}, 'Earlier') : null);
 }

@@ -168,7 +168,7 @@ async function refreshClocks() {
 function announce(before, after) {
   const said = (target) => {
     const round = target && leading(target);
-    return round ? `${target.name}: ${state(round.state).text}, ${round.present || 0} of ${needed(round)} present. ${causeOf(target).text}` : '';
+    return round ? `${target.name}: ${badge(round).text}, ${round.present || 0} of ${needed(round)} present. ${causeOf(target).text}` : '';
   };
   const timeless = (text) => text.replace(/\d+ (s|min|h)\b/g, '');  // that a lock is held for 4 s more is no news
   const text = said(after);

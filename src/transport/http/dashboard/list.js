@@ -2,7 +2,7 @@
 
 const TARGETS_SHOWN = 1000;
 const FIRST_SHOWN = 60;    // what fills a screen is drawn first, the rest when that has been seen
-const BARRIERS = {WAITING: ['Waiting', 'wait'], OPEN: ['Reached', 'good'], SEVERED: ['Given up', 'bad']};
+const BARRIERS = {WAITING: ['Waiting', 'wait'], OPEN: ['Reached', 'good'], SEVERED: ['Aborted', 'bad']};
 
 const rows = new Map();    // name -> {summary, chosen, node}: what stands already stays the same node
 let shownAtMost = FIRST_SHOWN;
@@ -12,7 +12,7 @@ function row(summary) {
   const chosen = summary.name === known.chosen;
   const before = rows.get(summary.name);
   if (before && before.summary === summary && before.chosen === chosen) return before.node;
-  const s = state(summary.state);
+  const s = badge(summary);
   const text = causeOf(summary).text || summary.text || '';
   const node = before ? before.node : h('li', null, h('a', {href: hashOf(summary.name), 'data-target': summary.name}));
   const link = node.firstChild;
@@ -48,7 +48,7 @@ function drawTargets() {
     if (heading.textContent !== text) heading.textContent = text;
     const lines = summaries.slice(0, room).map(row);
     room -= lines.length;
-    if (lines.length < summaries.length && shownAtMost === TARGETS_SHOWN) lines.push(h('li', {class: 'quiet'}, `${summaries.length - lines.length} more: search for them`));
+    if (lines.length < summaries.length && shownAtMost === TARGETS_SHOWN) lines.push(h('li', {class: 'quiet'}, `${summaries.length - lines.length} more; use the search to find them`));
     place(list, lines);
     sections.push(section);
   }
@@ -68,7 +68,7 @@ function drawTargets() {
 const nothing = h('p', {class: 'nothing', role: 'status'});
 
 function nothingFound(wanted) {
-  fill(nothing, [h('span', null, `No target matches “${wanted}”. Names, states, parties and steps are searched.`),
+  fill(nothing, [h('span', null, `No target matches “${wanted}”. You can search by name, state, party or step.`),
     h('button', {type: 'button', class: 'plain', 'data-do': 'search', 'data-text': ''}, 'Show all')]);
   return nothing;
 }
@@ -84,12 +84,12 @@ function barriersSection(barriers) {
   return barriersShown;
 }
 
-// "3 need you", and the others in passing. Each leads to its own.
+// The number of targets per status. Each links to its group.
 function drawHeader() {
   const counts = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, 0]));
   for (const summary of known.targets.values()) ++counts[attentionOf(summary)];
   const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && known.listed && known.targets.size > 0));
-  fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key}, 'Nobody is needed')
+  fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key}, 'No action required')
     : h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group',
       'data-group': key}, ATTENTION[key].count(n)))));
   const [calm, alarm] = ['%23f5b545', '%23e5484d'];  // the sun of the icon, seen in a row of tabs
@@ -132,7 +132,7 @@ function drawConnection() {
   else if (lost && !lostAt) lostAt = new Date();
   const [text, tone] = stuck ? ['Not ready', 'bad']
     : live ? ['Live', 'good']
-    : links.all === 'unauthorised' ? ['Token needed', 'work']
+    : links.all === 'unauthorised' ? ['Token required', 'work']
     : lost ? ['Connection lost', 'bad'] : ['Connecting', 'neutral'];
   node.dataset.tone = tone;
   node.toggleAttribute('data-live', live && !stuck);
@@ -142,7 +142,7 @@ function drawConnection() {
   const banner = by('banner');
   let message = '';
   if (lost && !live && lostAt) {
-    message = `The connection to the daemon is lost since ${moment(lostAt).second} ${moment(lostAt).zone}. What you see may be old; it is being tried again.`;
+    message = `The connection to the daemon was lost at ${moment(lostAt).second} ${moment(lostAt).zone}. This page may be out of date. Reconnecting…`;
   } else if (ready && !ready.ok) {
     message = `The daemon is up, but not ready: ${ready.detail}`;
   } else if (ready && ready.detail) {

@@ -17,14 +17,14 @@ function empty() {
   circle(128, 28, 5, 'near');
   circle(76, 66, 6, 'far');
   return h('div', {class: 'empty'}, svg,
-    h('h1', null, 'No target yet'),
+    h('h1', null, 'No targets yet'),
     h('p', null, 'A target appears here when the first party joins it:'),
     command('syzygy migrate --target orders --party eu-west --quorum 3 --database URL --dir migrations'));
 }
 
 // An earlier round folds away, one that others are in too does not.
 function other(round, target) {
-  const s = state(round.state);
+  const s = badge(round);
   const live = !ENDS.includes(s.key);
   const key = `round-${round.id}`;
   return h('details', {class: 'card', open: live !== known.open.has(key), 'data-round': round.id, 'data-key': key},
@@ -41,7 +41,7 @@ function visitsSection(target) {
     excuses.length ? [h('h2', null, 'Excused'),
       excuses.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' until ', clock(e.until), `: ${e.reason || 'no reason given'} `,
         act('await', 'Wait for it again…', {party: e.party, target: target.name})))] : null,
-    visits.length ? [h('h2', null, 'Came with nothing pending'),
+    visits.length ? [h('h2', null, 'Visits (nothing pending)'),
       h('div', {class: 'scroll'}, h('table', null,
         h('thead', null, h('tr', null, ['Party', 'When', 'Last step', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
         h('tbody', null, visits.map((v) => h('tr', {'data-visit': v.party}, h('th', {scope: 'row'}, v.party), h('td', null, ago(v.at)),
@@ -60,20 +60,20 @@ function facts(target) {
 
 function targetNodes(target) {
   const current = leading(target);
-  const s = state(current && current.state);
+  const s = badge(current || {});
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
   if (target.frozen) {
     nodes.push(h('p', {class: 'note', 'data-tone': 'bad'},
-      'This target is frozen: an invariant failed, and nothing is committed for it until the daemon is mended.',
-      h('small', null, 'The daemon\'s log names the file that replays it.')));
+      'This target is frozen: an invariant failed. It cannot change until you fix the cause and restart the daemon.',
+      h('small', null, 'See the daemon\'s log for the replay file.')));
   }
   if (target.resync) {
-    nodes.push(h('p', {class: 'note', 'data-tone': 'bad'}, 'This target resynchronises until ', clock(target.resync.until), `: ${target.resync.why}.`,
-      h('small', null, 'The store went back in time, or began anew. Nothing is granted until then.')));
+    nodes.push(h('p', {class: 'note', 'data-tone': 'bad'}, 'This target is resynchronising until ', clock(target.resync.until), `: ${target.resync.why}.`,
+      h('small', null, 'The store was restored or reset. No migration starts until then.')));
   }
   nodes.push(causeSection(target), plansSection(target));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
-  else nodes.push(h('p', {class: 'card quiet'}, 'No round was here yet.'));
+  else nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
   nodes.push(releasesSection(target), visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];
@@ -83,14 +83,14 @@ function targetNodes(target) {
 function roundNodes(target) {
   const round = [...(target.rounds || []), target.lastRound].find((r) => r && r.id === known.round);
   const told = pastRounds().find((r) => r.id === known.round);
-  const s = state((round || told || {}).state);
+  const s = badge(round || told || {});
   const at = (round && (round.endedAt || round.openedAt)) || (told && told.at);
   return [[
     h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, h('a', {href: hashOf(target.name)}, target.name), ' / round'), round || told ? pill(s.text, s.tone) : null,
       at ? clock(at) : null),
     round ? h('article', {class: 'card', 'data-round': round.id}, roundSections(round, target))
       : told ? h('p', {class: 'card'}, told.text || s.text, told.applier ? h('small', {class: 'quiet'}, ` applier ${told.applier}`) : null)
-      : h('p', {class: 'card quiet'}, known.events.length ? 'This round is not in the history that the daemon still has.' : 'Looking for this round.'),
+      : h('p', {class: 'card quiet'}, known.events.length ? 'This round was not found in the retained history.' : 'Loading…'),
     historyCard(target),
   ], `${target.name} · round · ${s.text}`];
 }
@@ -104,7 +104,7 @@ function drawDetail() {
   }
   if (!known.target) {
     fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)),
-      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'Nothing is known of this target yet.' : 'Asking the daemon.'))]);
+      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'This target has no data yet.' : 'Loading…'))]);
     return known.chosen;
   }
   const [nodes, title] = known.round ? roundNodes(known.target) : targetNodes(known.target);
@@ -163,7 +163,7 @@ function signIn() {
   by('token').value = '';
   by('token').focus();
   by('banner').hidden = !wrong;
-  by('banner').textContent = wrong ? 'That token is not this daemon\'s.' : '';
+  by('banner').textContent = wrong ? 'The token is invalid or has been revoked.' : '';
 }
 
 by('sign-in').addEventListener('submit', (event) => {
@@ -177,7 +177,7 @@ const DOES = {
   copy: async (button) => {
     const done = await copy(button.dataset.text);
     copied = done ? button.dataset.text : '';
-    by('announce').textContent = done ? 'Copied' : 'This browser does not let the page copy: select the command by hand.';
+    by('announce').textContent = done ? 'Copied' : 'The browser blocked copying. Select and copy the command manually.';
     setTimeout(() => { copied = ''; }, 3000);
   },
   search: (button) => {

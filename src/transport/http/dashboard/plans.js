@@ -29,29 +29,29 @@ function plansSection(target) {
   const those = (r) => (state(r.state).key === 'GATHERING' ? counted(r) : [...new Set((r.members || []).map((m) => m.party))]);
   const whole = (text) => h('tr', {class: 'more'}, h('td', {colspan: shown.length}, text));
   const lines = [];
-  if (from > 0) lines.push(whole(`${plural(from, 'step', 'steps')} before, alike in all`));
+  if (from > 0) lines.push(whole(`${plural(from, 'earlier step', 'earlier steps')}, identical in all plans`));
   for (let i = from; i < to; ++i) {
     const first = i === at;
     lines.push(h('tr', {'data-difference': first && 'first'}, plans.map((steps, side) => {
       const step = steps[i];
       const against = plans[0][i];
       const same = first && side > 0 && step && against && step.id === against.id;
-      const why = !same ? '' : step.content !== against.content ? 'its text differs' : 'its stage or direction differs';
-      return h('td', {class: 'mono'}, step ? stepName(step) : h('span', {class: 'quiet'}, 'nothing'),
-        first && step && step.content ? h('small', null, `text ${step.content.slice(0, 8)}${why ? `: ${why}` : ''}`) : null);
+      const why = !same ? '' : step.content !== against.content ? 'content differs' : 'stage or direction differs';
+      return h('td', {class: 'mono'}, step ? stepName(step) : h('span', {class: 'quiet'}, 'none'),
+        first && step && step.content ? h('small', null, `checksum ${step.content.slice(0, 8)}${why ? `: ${why}` : ''}`) : null);
     })));
   }
   if (to < longest) lines.push(whole(`${longest - to} more`));
   const stages = new Set(shown.map((r) => r.plan && r.plan.stage));
   return h('section', {class: 'card plans', 'data-key': 'plans'},
     h('h2', null, `${sides.length} different plans`),
-    h('p', {class: 'quiet'}, at < longest ? `They differ first at step ${at + 1}.`
-      : stages.size > 1 ? 'Their steps are alike, their stages are not.'
-      : 'Their steps are alike; what differs is how many are waited for, or how they are applied.'),
+    h('p', {class: 'quiet'}, at < longest ? `The first difference is at step ${at + 1}.`
+      : stages.size > 1 ? 'The steps are identical, but the stages differ.'
+      : 'The steps are identical, but the quorum or the options differ.'),
     h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'The plans side by side'}, h('table', null,
       h('thead', null, h('tr', null, shown.map((r) => h('th', {scope: 'col'},
         h('b', null, those(r).join(', ')),
-        h('span', {class: 'quiet'}, [state(r.state).key === 'GATHERING' ? plural(r.present || 0, 'party', 'parties') : 'left again',
+        h('span', {class: 'quiet'}, [state(r.state).key === 'GATHERING' ? plural(r.present || 0, 'party', 'parties') : 'left',
           releases(r).join(', ')].filter(Boolean).join(' · ')))))),
       h('tbody', null, lines))),
     sides.length > shown.length ? h('p', {class: 'quiet'}, `${sides.length - shown.length} more plans are not shown.`) : null);

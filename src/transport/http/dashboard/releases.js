@@ -3,8 +3,8 @@
 const GATE_MODES = {WARN: 'The release gate only warns', OFF: 'The release gate is off'};
 
 function runningText(running) {
-  return [running.live ? plural(running.live, 'instance runs', 'instances run') : '',
-    running.silent ? h('b', null, `${running.silent} fell silent, may still run`) : ''].filter(Boolean)
+  return [running.live ? plural(running.live, 'instance running', 'instances running') : '',
+    running.silent ? h('b', null, `${running.silent} not reporting, may still be running`) : ''].filter(Boolean)
     .flatMap((part, i) => (i ? [', ', part] : [part]));
 }
 
@@ -19,15 +19,15 @@ function releasesSection(target) {
   const row = (one) => {
     const held = holds.has(`${one.party}\n${one.release}`);
     return h('tr', {'data-running': one.party, 'data-holds': held},
-      h('th', {scope: 'row'}, one.party), h('td', null, one.release, held ? h('span', {class: 'quiet'}, ' holds the gate') : null),
+      h('th', {scope: 'row'}, one.party), h('td', null, one.release, held ? h('span', {class: 'quiet'}, ' blocks the gate') : null),
       h('td', null, runningText(one)),
-      h('td', null, one.silent && held ? act('gone', 'They have ended…', {party: one.party, target: target.name}) : null));
+      h('td', null, one.silent && held ? act('gone', 'Confirm stopped…', {party: one.party, target: target.name}) : null));
   };
-  return h('section', {class: 'card', 'data-key': 'releases'}, h('h2', null, 'Releases that run'),
+  return h('section', {class: 'card', 'data-key': 'releases'}, h('h2', null, 'Running releases'),
     mode ? h('p', {class: 'note', 'data-tone': 'neutral'}, `${mode}${target.gateReason ? `: ${target.gateReason}` : ''}.`) : null,
     running.length ? h('div', {class: 'scroll'}, h('table', null,
       h('thead', null, h('tr', null, ['Party', 'Release', 'Instances', ''].map((t) => h('th', {scope: 'col'}, t)))),
       h('tbody', null, running.map(row)))) : null,
-    exempt.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' need not report until ', clock(e.until), `: ${e.reason || 'no reason given'}`)),
-    gated ? h('p', {class: 'actions'}, act('open', 'Let this round pass…', {target: target.name})) : null);
+    exempt.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' is exempt from reporting until ', clock(e.until), `: ${e.reason || 'no reason given'}`)),
+    gated ? h('p', {class: 'actions'}, act('open', 'Open gate…', {target: target.name})) : null);
 }

@@ -46,19 +46,19 @@ function outcomeSection(round) {
   if (outcome) {
     const whom = outcome.applierParty || '';
     const details = [
-      whom ? `${s.key === 'SUCCEEDED' ? 'applied by' : s.key === 'FAILED' ? 'failed at' : 'run by'} ${whom}` : '',
+      whom ? `${s.key === 'SUCCEEDED' ? 'applied by' : s.key === 'FAILED' ? 'failed in' : 'run by'} ${whom}` : '',
       outcome.stepsDone ? `${plural(outcome.stepsDone, 'step', 'steps')}${s.key === 'SUCCEEDED' ? '' : ' done'}` : '',
       outcome.took && parseFloat(outcome.took) > 0 ? `in ${took(outcome.took)}` : '',
       outcome.failedStep ? `at step ${nameOfStep(round, outcome.failedStep)}` : '',
       outcome.exitCode ? `exit code ${outcome.exitCode}` : '',
-      outcome.inTarget ? 'stands in the target\'s own outcome table' : '',
+      outcome.inTarget ? 'recorded in the target database' : '',
     ].filter(Boolean).join(' · ');
     notes.push(h('p', {class: 'note', 'data-tone': s.tone, 'data-outcome': s.key}, outcome.message || s.text, details ? h('small', null, details) : null));
   }
-  if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Severed: ${round.severReason}`));
-  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, `Waits: ${round.waitsFor}`));
+  if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Aborted: ${round.severReason}`));
+  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, `Waiting: ${round.waitsFor}`));
   for (const other of s.key === 'GATHERING' ? [] : round.diverged || []) {  // while they gather, they stand side by side
-    notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Disagrees about the plan with ${(other.otherParties || []).join(', ') || 'another round'}.`,
+    notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `The plan differs from that of ${(other.otherParties || []).join(', ') || 'another round'}.`,
       h('small', null, other.firstDifference || '')));
   }
   return notes.length ? h('section', null, h('h2', {class: 'visually-hidden'}, 'Outcome'), notes) : null;
@@ -75,7 +75,7 @@ function party(name, tone, how, more) {
     how.filter(Boolean).map((line) => h('p', {class: 'how'}, line)), more && more.action);
 }
 
-const GONE = {LAPSED: 'fell silent: its lease is over', LEFT: 'left', REPLACED: 'was replaced by a newer process'};
+const GONE = {LAPSED: 'stopped responding (lease expired)', LEFT: 'left', REPLACED: 'was replaced by a newer process'};
 
 // One tile for each party: who is missing first, then who applies, then who is here.
 function partiesSection(round, target) {
@@ -103,28 +103,28 @@ function partiesSection(round, target) {
   const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
   for (const [name, m] of members) if (['LAPSED', 'LEFT'].includes(standing(m)) && (!over || absent.has(name))) absent.add(name);
   if (gathers) for (const name of elsewhere) if (!here.some((m) => m.party === name)) absent.add(name);
-  const word = over ? 'was missing' : !gathers ? 'no longer here' : absent.size > Math.max(0, want - present) ? 'perhaps missing' : 'missing';  // more may come than are needed
+  const word = over ? 'was missing' : !gathers ? 'no longer present' : absent.size > Math.max(0, want - present) ? 'possibly missing' : 'missing';  // more may come than are needed
   for (const name of absent) {
     const m = members.get(name);
     const visit = visits.get(name);
     if (gathers && elsewhere.has(name)) {
-      tiles.push(party(name, 'bad', [h('b', null, 'came with another plan')], {action: offered ? null : excuseButton(target, name)}));
+      tiles.push(party(name, 'bad', [h('b', null, 'has a different plan')], {action: offered ? null : excuseButton(target, name)}));
       continue;
     }
     tiles.push(party(name, over ? 'neutral' : 'bad', [
       h('b', null, word),
       m ? [GONE[standing(m)], m.host].filter(Boolean).join(' · ') : '',
-      visit ? `was here ${ago(visit.at)} with nothing pending${visit.lastStep ? ` (last step ${visit.lastStep})` : ''}` : '',
+      visit ? `ran ${ago(visit.at)} with nothing pending${visit.lastStep ? ` (last step ${visit.lastStep})` : ''}` : '',
     ], {absent: true, action: !gathers || offered ? null : excuseButton(target, name)}));
   }
   const unnamed = !gathers ? 0 : Math.max(0, want - present - absent.size);
-  if (unnamed) tiles.push(party(unnamed === 1 ? 'one more' : `${unnamed} more`, 'neutral', [h('b', null, 'missing'), 'nobody has said who'], {absent: true}));
+  if (unnamed) tiles.push(party(unnamed === 1 ? 'one more' : `${unnamed} more`, 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
 
   const tile = (m) => {
     const applies = applier.incarnation && m.incarnation === applier.incarnation;
     const ran = over && outcome.applierParty === m.party;
-    const how = applies && !over ? `applier, token ${applier.token || 0}${applier.settling ? ', settles only' : ''}`
-      : ran ? {SUCCEEDED: `applied it, token ${outcome.token || 0}`, FAILED: 'failed here'}[state(round.state).key] || 'ran it'
+    const how = applies && !over ? `applier, token ${applier.token || 0}${applier.settling ? ', only checking the outcome' : ''}`
+      : ran ? {SUCCEEDED: `applied it, token ${outcome.token || 0}`, FAILED: 'ran it and failed'}[state(round.state).key] || 'ran it'
       : over ? 'took part' : m.absent ? 'voted' : 'present';
     return party(m.party, applies && !over ? 'work' : ran && state(round.state).key !== 'SUCCEEDED' ? state(round.state).tone : 'good', [
       h('b', null, how),
@@ -146,7 +146,7 @@ function partiesSection(round, target) {
     tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : words[standing(m)] || 'not counted'), m.host || '']));
   }
   return h('section', null, h('h2', null, `Parties: ${present} of ${want}`), h('ul', {class: 'line'}, tiles),
-    rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are here'}: `), rest.map((m) => m.party).join(', ')) : null);
+    rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
 }
 
 function stepsSection(round) {
@@ -180,7 +180,7 @@ function stepsSection(round) {
       h('span', {class: 'tags'}, tags));
   });
   const rest = steps.length - first - STEPS_SHOWN;
-  if (first > 0) list.unshift(h('li', {class: 'more'}, `${first} before`));
+  if (first > 0) list.unshift(h('li', {class: 'more'}, `${first} earlier`));
   if (rest > 0) list.push(h('li', {class: 'more'}, `${rest} more`));
   return h('section', null,
     h('h2', null, `Plan: ${done} of ${plural(steps.length, 'step', 'steps')} done`),

@@ -17,7 +17,7 @@ async function ask(path, signal) {
   const response = await fetch(path, {headers: headers(), signal, cache: 'no-store'});
   if (response.status === 401) throw new Unauthorised();
   if (!response.ok) {
-    let detail = `The daemon answered ${response.status}.`;
+    let detail = `The daemon returned HTTP ${response.status}.`;
     try {
       detail = (await response.json()).detail || detail;
     } catch { /* not JSON: the status says it */ }

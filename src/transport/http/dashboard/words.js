@@ -9,21 +9,21 @@ const STATES = {
   FAILED: ['Failed', 'bad'],
   INDETERMINATE: ['Indeterminate', 'doubt'],
   EXPIRED: ['Expired', 'neutral'],
-  DISSOLVED: ['Dissolved', 'neutral'],
+  DISSOLVED: ['Aborted', 'neutral'],
   SUPERSEDED: ['Superseded', 'neutral'],
 };
 const ENDS = ['SUCCEEDED', 'FAILED', 'INDETERMINATE', 'EXPIRED', 'DISSOLVED', 'SUPERSEDED'];
 
 const MOVES = {
-  GATHERING: 'gathers',
+  GATHERING: 'is waiting for parties',
   ELECTED: 'has an applier',
   APPLYING: 'is being applied',
-  RECOVERING: 'has lost its applier, and looks for another',
+  RECOVERING: 'lost its applier and is electing another',
   SUCCEEDED: 'succeeded',
   FAILED: 'failed',
-  INDETERMINATE: 'is indeterminate: somebody has to look',
+  INDETERMINATE: 'is indeterminate (outcome unknown)',
   EXPIRED: 'expired',
-  DISSOLVED: 'was dissolved',
+  DISSOLVED: 'was aborted',
   SUPERSEDED: 'was superseded',
 };
 
@@ -31,35 +31,35 @@ const EVENTS = {
   ROUND_OPENED: 'A round opened',
   PARTY_JOINED: 'joined',
   PARTY_REPLACED: 'was replaced by a newer process',
-  PARTY_LAPSED: 'fell silent',
+  PARTY_LAPSED: 'stopped responding',
   PARTY_REVIVED: 'is back',
   PARTY_LEFT: 'left',
-  PARTY_VISITED: 'came by',
+  PARTY_VISITED: 'ran with nothing pending',
   APPLIER_GRANTED: 'was elected to apply',
-  APPLIER_CLAIMED: 'claimed the target',
+  APPLIER_CLAIMED: 'claimed the fence',
   APPLIER_DECLINED: 'declined to apply',
-  STEP_PROGRESS: 'reports progress',
-  SEVERED: 'The round was severed',
+  STEP_PROGRESS: 'reported progress',
+  SEVERED: 'An operator aborted the round',
   ACKNOWLEDGED: 'acknowledged the failure',
   PIN_SET: 'The pin was set',
   EXCUSED: 'was excused',
-  EXCUSE_ENDED: 'is excused no longer',
-  BOUND: 'The target was bound',
-  DIVERGED: 'Two rounds disagree about the plan',
-  CONVERGED: 'The rounds agree again',
+  EXCUSE_ENDED: 'is no longer excused',
+  BOUND: 'The target was bound to a database',
+  DIVERGED: 'Two rounds have different plans',
+  CONVERGED: 'The plans no longer differ',
   RESOLUTION_BEGUN: 'An operator began to resolve the round',
-  EVIDENCE: 'reported too late to decide anything',
-  ROUND_RETIRED: 'The round went to history',
+  EVIDENCE: 'reported too late to affect the outcome',
+  ROUND_RETIRED: 'The round was archived',
   GRACE_GIVEN: 'Leases were extended after a restart',
-  TOKEN_RAISED: 'The token rose: the target knew a higher one',
-  RESYNC_BEGUN: 'The store went back in time: nothing is granted for a time',
+  TOKEN_RAISED: 'The fencing token was raised to match the database',
+  RESYNC_BEGUN: 'The store was restored or reset; elections are paused',
   RESYNC_ENDED: 'The target has resynchronised',
-  VOTE_STANDS: 'has gone, and its vote stands',
-  RELEASE_CAME: 'runs a release',
-  RELEASE_GONE: 'runs a release no longer',
-  RELEASE_SILENT: 'has instances that fell silent',
-  RELEASE_HEARD: 'has instances that are heard of again',
-  GATE_SET: 'The release gate',
+  VOTE_STANDS: 'stopped waiting',
+  RELEASE_CAME: 'started a release',
+  RELEASE_GONE: 'stopped a release',
+  RELEASE_SILENT: 'has instances that stopped reporting',
+  RELEASE_HEARD: 'has instances that are reporting again',
+  GATE_SET: 'The release gate was changed',
 };
 
 const short = (enumeration, prefix) => String(enumeration || '').replace(prefix, '');
@@ -69,6 +69,13 @@ function state(value) {
   const key = short(value, 'ROUND_STATE_');
   const [text, tone] = STATES[key] || ['No round', 'neutral'];
   return {key, text, tone};
+}
+
+// The label of a round or a target summary. A round that has its quorum but cannot start, for example because of the release gate, is "Held".
+function badge(of) {
+  const s = state(of.state);
+  const want = of.needed || needed(of);
+  return s.key === 'GATHERING' && want > 0 && of.present >= want ? {...s, text: 'Held'} : s;
 }
 
 // A step by the name that its file has, where the daemon knows it.
