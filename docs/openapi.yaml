@@ -1,11 +1,12 @@
-# The HTTP port, for readers and for generators. The messages are those of proto/syzygy/v1/syzygy.proto by Protobuf's JSON mapping:
-# lowerCamelCase out, both spellings in, 64-bit numbers as strings, durations as "1.5s", fields with their default value left out.
-# tests/transport holds this file against the router's table and the messages' fields; keep it to block style, two spaces a level.
+# The HTTP API. The messages are those of proto/syzygy/v1/syzygy.proto in Protobuf's JSON mapping: output is
+# lowerCamelCase, input may use either spelling, 64-bit numbers are strings, durations look like "1.5s", and default
+# values are omitted.
+# tests/transport checks this file against the routes and the proto. Keep it in block style, with two spaces per level.
 openapi: "3.0.3"
 info:
   title: Syzygy
   version: v1
-  description: "Brings the clusters of a deployment together around one migration plan, has one of them apply it, and tells all of them the outcome. Names in paths are percent-encoded (a slash is %2F). Errors are application/problem+json with a stable reason. Unknown fields and unknown query parameters are refused by name."
+  description: "Coordinates schema migrations across clusters: waits for a quorum, elects one cluster to apply the plan, and reports the outcome to all. Names in paths are percent-encoded (a slash is %2F). Errors are application/problem+json with a stable reason. Unknown fields and query parameters are rejected."
   license:
     name: See the LICENSE file of the project
 servers:
@@ -16,24 +17,24 @@ tags:
   - name: targets
     description: "Targets, their rounds, and their history."
   - name: barriers
-    description: "A plain barrier: nobody applies, all are released when N have entered."
+    description: "Plain barriers: all callers are released when N have entered. There is no plan and no applier."
   - name: health
-    description: "For machines that watch over this one."
+    description: "Health checks and monitoring."
   - name: dashboard
-    description: "For people."
+    description: "The web dashboard."
 paths:
   /v1/targets:
     get:
       operationId: ListTargets
       tags: [targets]
-      description: "Targets by name, in pages."
+      description: "Lists targets by name, in pages."
       parameters:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/pageToken"
         - $ref: "#/components/parameters/pageSize"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -44,7 +45,7 @@ paths:
     get:
       operationId: GetTarget
       tags: [targets]
-      description: "One target. With revision and wait, a blocking query: answers when the target has moved beyond that revision (or is of another epoch), or with the state as it is when the wait is over. Where the wait is longer than 25 s, the answer is a chunked 200 that begins with white space every 25 s, so that proxies keep the line; one that breaks off is to be asked for again."
+      description: "Returns one target. With revision and wait, blocks until the target has a higher revision or a different epoch, or the wait expires. For a wait longer than 25 s, the response is a chunked 200 that starts with white space every 25 s, so that proxies keep the connection open. Retry if it is truncated."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/revision"
@@ -52,7 +53,7 @@ paths:
         - $ref: "#/components/parameters/wait"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -63,7 +64,7 @@ paths:
     get:
       operationId: WatchTarget
       tags: [targets]
-      description: "Streams what happens to a target: first the present state, then each change in order. Resumes from Last-Event-ID (or epoch and revision); where events in between are gone, or the reader is too slow for them, gap says so and the state is whole all the same."
+      description: "Streams a target's current state, then each change in order. Resumes from Last-Event-ID, or from epoch and revision. If events are no longer available or the reader is too slow, gap is set; the state is always complete."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/epoch"
@@ -82,7 +83,7 @@ paths:
     get:
       operationId: WatchTargets
       tags: [targets]
-      description: "Streams a summary of every target that changes, from now on. Open it first and list the targets then, and nothing is missed."
+      description: "Streams a summary of every target that changes. To miss nothing, open the stream before listing the targets."
       parameters:
         - $ref: "#/components/parameters/prefix"
       responses:
@@ -98,14 +99,14 @@ paths:
     get:
       operationId: ListEvents
       tags: [targets]
-      description: "The events of a target, oldest first, in pages."
+      description: "Lists a target's events in pages, oldest first."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/pageSize"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -116,7 +117,7 @@ paths:
     post:
       operationId: Join
       tags: [targets]
-      description: "Joins a target with a plan, or visits it with nothing pending. Idempotent by `request`. Answers at once with the present state: the caller then renews its lease and watches the target until its round ends."
+      description: "Joins a round with a plan, or records a visit if nothing is pending. Idempotent by `request`. Returns the current state immediately; the caller then renews its lease and watches the target until the round ends."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -127,7 +128,7 @@ paths:
               $ref: "#/components/schemas/JoinRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -138,7 +139,7 @@ paths:
     post:
       operationId: Renew
       tags: [targets]
-      description: "Renews the lease of one incarnation. No request id: repeating it is harmless."
+      description: "Renews the lease of one incarnation. Idempotent, so it has no request ID."
       parameters:
         - $ref: "#/components/parameters/target"
       requestBody:
@@ -148,7 +149,7 @@ paths:
               $ref: "#/components/schemas/RenewRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -159,7 +160,7 @@ paths:
     post:
       operationId: Confirm
       tags: [targets]
-      description: "The elected applier says what its claim in the target found. Only an answer PROCEED lets it start a step."
+      description: "The elected applier reports the result of claiming the fence. It may start a step only after the verdict PROCEED."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -170,7 +171,7 @@ paths:
               $ref: "#/components/schemas/ConfirmRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -181,7 +182,7 @@ paths:
     post:
       operationId: Progress
       tags: [targets]
-      description: "The applier tells which step it is at. Informational: nothing waits for it."
+      description: "The applier reports its current step. Informational only."
       parameters:
         - $ref: "#/components/parameters/target"
       requestBody:
@@ -191,7 +192,7 @@ paths:
               $ref: "#/components/schemas/ProgressRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -202,7 +203,7 @@ paths:
     post:
       operationId: Report
       tags: [targets]
-      description: "The applier tells how its run ended."
+      description: "The applier reports the result of its run."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -213,7 +214,7 @@ paths:
               $ref: "#/components/schemas/ReportRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -224,7 +225,7 @@ paths:
     post:
       operationId: Leave
       tags: [targets]
-      description: "Leaves a round (Ctrl-C, SIGTERM, own deadline), or acknowledges an outcome."
+      description: "Leaves a round (on Ctrl-C, SIGTERM or the caller's timeout), or acknowledges an outcome."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -235,7 +236,7 @@ paths:
               $ref: "#/components/schemas/LeaveRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -246,7 +247,7 @@ paths:
     post:
       operationId: Sever
       tags: [targets]
-      description: "Dissolves a gathering round, or asks a running one to stop. Audited."
+      description: "Aborts a round: dissolves it if it is gathering, or asks its applier to stop. Audited."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -257,7 +258,7 @@ paths:
               $ref: "#/components/schemas/SeverRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -268,7 +269,7 @@ paths:
     post:
       operationId: Resolve
       tags: [targets]
-      description: "Resolves an INDETERMINATE round, in two calls: BEGIN grants a token to claim the fence with, FINISH decides. Audited."
+      description: "Resolves an INDETERMINATE round in two calls: BEGIN grants a token for claiming the fence, and FINISH records the outcome. Audited."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -279,7 +280,7 @@ paths:
               $ref: "#/components/schemas/ResolveRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -301,7 +302,7 @@ paths:
               $ref: "#/components/schemas/SetTargetRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -312,7 +313,7 @@ paths:
     post:
       operationId: Vote
       tags: [targets]
-      description: "Votes for a plan that somebody has brought, by its hash, without a process that waits; or takes the party's vote back."
+      description: "Votes for an existing plan by its hash, without a waiting process, or withdraws the party's vote."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -323,7 +324,7 @@ paths:
               $ref: "#/components/schemas/VoteRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -334,7 +335,7 @@ paths:
     post:
       operationId: Attend
       tags: [targets]
-      description: "An instance of the application runs, or has ended. Sent again within renewAfter; repeating it is harmless."
+      description: "Reports that an application instance is running or has stopped. Idempotent; repeat it within renewAfter."
       parameters:
         - $ref: "#/components/parameters/target"
       requestBody:
@@ -344,7 +345,7 @@ paths:
               $ref: "#/components/schemas/AttendRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -354,14 +355,14 @@ paths:
     get:
       operationId: ListPresences
       tags: [targets]
-      description: "The instances that run, or fell silent, in pages."
+      description: "Lists running and silent instances, in pages."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/afterInstance"
         - $ref: "#/components/parameters/pageSize"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -372,7 +373,7 @@ paths:
     post:
       operationId: SetGate
       tags: [targets]
-      description: "What an operator says about the release gate and the presences of a target. Audited."
+      description: "Changes a target's release gate or corrects its presence records. Audited."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -383,7 +384,7 @@ paths:
               $ref: "#/components/schemas/SetGateRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -394,7 +395,7 @@ paths:
     post:
       operationId: Enter
       tags: [barriers]
-      description: "Counts the caller in. Answers at once, or with `wait` when the barrier opens, is severed, or the wait is over."
+      description: "Enters the barrier. Returns immediately or, with `wait`, when the barrier opens or is severed, or the wait expires."
       parameters:
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/wait"
@@ -405,7 +406,7 @@ paths:
               $ref: "#/components/schemas/EnterRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -416,7 +417,7 @@ paths:
     post:
       operationId: Await
       tags: [barriers]
-      description: "Asks again for the generation that was entered, and renews the caller's lease. The same `wait`."
+      description: "Returns the state of the generation that the caller entered, and renews its lease. `wait` works as in Enter."
       parameters:
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/wait"
@@ -427,7 +428,7 @@ paths:
               $ref: "#/components/schemas/AwaitRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -438,7 +439,7 @@ paths:
     post:
       operationId: SeverBarrier
       tags: [barriers]
-      description: "Gives the barrier up for everybody, those who are still to enter this generation included."
+      description: "Aborts the current generation for all parties, including those that have not entered yet."
       parameters:
         - $ref: "#/components/parameters/namespace"
       requestBody:
@@ -448,7 +449,7 @@ paths:
               $ref: "#/components/schemas/SeverBarrierRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -459,7 +460,7 @@ paths:
     post:
       operationId: LeaveBarrier
       tags: [barriers]
-      description: "Takes an entry back: its party is not counted from now on, instead of from the end of its lease on. Of a generation that is over, and of an incarnation that is not there, it changes nothing."
+      description: "Withdraws an entry immediately, instead of when its lease expires. Has no effect if the generation has ended or the incarnation is unknown."
       parameters:
         - $ref: "#/components/parameters/namespace"
       requestBody:
@@ -469,7 +470,7 @@ paths:
               $ref: "#/components/schemas/LeaveBarrierRequest"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -480,14 +481,14 @@ paths:
     get:
       operationId: ListBarriers
       tags: [barriers]
-      description: "The barriers at which somebody waits, and those that were over a short time ago."
+      description: "Lists the barriers that have waiters or ended recently."
       parameters:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/pageToken"
         - $ref: "#/components/parameters/pageSize"
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/json:
               schema:
@@ -498,11 +499,11 @@ paths:
     get:
       operationId: Live
       tags: [health]
-      description: "The process is there."
+      description: "Liveness: the process is running."
       security: []
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/plain:
               schema:
@@ -513,11 +514,11 @@ paths:
     get:
       operationId: Ready
       tags: [health]
-      description: "The store answers and the engine runs; else 503 with the reason."
+      description: "Readiness: the store is available and the engine is running. Otherwise 503 with the reason."
       security: []
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/plain:
               schema:
@@ -528,10 +529,10 @@ paths:
     get:
       operationId: Metrics
       tags: [health]
-      description: "Metrics for Prometheus; docs/metrics.md names them."
+      description: "Prometheus metrics, listed in docs/metrics.md."
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/plain:
               schema:
@@ -545,7 +546,7 @@ paths:
       description: "This document."
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             application/yaml:
               schema:
@@ -560,7 +561,7 @@ paths:
       security: []
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/html:
               schema:
@@ -571,11 +572,11 @@ paths:
     get:
       operationId: DashboardScript
       tags: [dashboard]
-      description: "The script of the dashboard."
+      description: "The dashboard's script."
       security: []
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/javascript:
               schema:
@@ -586,11 +587,11 @@ paths:
     get:
       operationId: DashboardStyle
       tags: [dashboard]
-      description: "The style of the dashboard."
+      description: "The dashboard's style sheet."
       security: []
       responses:
         "200":
-          description: The answer.
+          description: Success.
           content:
             text/css:
               schema:
@@ -602,7 +603,7 @@ components:
     bearer:
       type: http
       scheme: bearer
-      description: "Where the daemon was given a token. Without one nothing is asked for."
+      description: "Required only if the daemon has a token file."
   parameters:
     target:
       in: path
@@ -627,7 +628,7 @@ components:
     pageToken:
       in: query
       name: pageToken
-      description: "nextPageToken of the page before."
+      description: "The nextPageToken of the previous page."
       schema:
         type: string
     pageSize:
@@ -645,7 +646,7 @@ components:
     epoch:
       in: query
       name: epoch
-      description: "The epoch last seen; with another one than the present the answer comes at once."
+      description: "The epoch last seen. If it differs from the current one, the call returns immediately."
       schema:
         type: string
     wait:
@@ -657,13 +658,13 @@ components:
     after:
       in: query
       name: after
-      description: "Only events beyond this revision."
+      description: "Only events with a higher revision."
       schema:
         type: integer
     afterInstance:
       in: query
       name: afterInstance
-      description: "The instance after which the page begins."
+      description: "Start the page after this instance."
       schema:
         type: string
     lastEventId:
@@ -675,15 +676,15 @@ components:
     idempotencyKey:
       in: header
       name: Idempotency-Key
-      description: "Stands for the request id {incarnation: KEY, sequence: 1} where the body has none."
+      description: "Used as the request ID {incarnation: KEY, sequence: 1} if the body has none."
       schema:
         type: string
   responses:
     Problem:
-      description: "What happened, to what, and what to do."
+      description: "An error."
       headers:
         Retry-After:
-          description: "Seconds; where trying again can help."
+          description: "Seconds to wait; sent if a retry can succeed."
           schema:
             type: integer
       content:
@@ -700,35 +701,35 @@ components:
           description: "urn:syzygy:error:REASON"
         title:
           type: string
-          description: "The status in words."
+          description: "The HTTP reason phrase."
         status:
           type: integer
           description: "The HTTP status."
         detail:
           type: string
-          description: "For people: what happened, to what, what to do next."
+          description: "Human-readable description and advice."
         reason:
           type: string
-          description: "For machines: stable, UPPER_SNAKE_CASE."
+          description: "A stable, machine-readable code in UPPER_SNAKE_CASE."
         metadata:
           type: object
-          description: "What the reason names."
+          description: "Details that depend on the reason."
           additionalProperties:
             type: string
     Duration:
       type: string
-      description: "Seconds with an s: 1.5s."
+      description: "Seconds with the suffix s, such as 1.5s."
       pattern: "^-?[0-9]+(\\.[0-9]{1,9})?s$"
     Direction:
       type: string
-      description: "DIRECTION_UNSPECIFIED: taken as UP."
+      description: "DIRECTION_UNSPECIFIED: treated as UP."
       enum:
         - DIRECTION_UNSPECIFIED
         - DIRECTION_UP
         - DIRECTION_DOWN
     Stage:
       type: string
-      description: "STAGE_UNSPECIFIED: of a plan: taken as ALL; of a step: refused. STAGE_ALL: of a plan only. STAGE_UNKNOWN: of a step in a plan of stage ALL: nobody has said it, and its statements do not tell."
+      description: "STAGE_UNSPECIFIED: in a plan: treated as ALL; in a step: rejected. STAGE_ALL: plans only. STAGE_UNKNOWN: steps in a plan of stage ALL only: the stage is not declared and cannot be inferred."
       enum:
         - STAGE_UNSPECIFIED
         - STAGE_PRE_DEPLOY
@@ -751,7 +752,7 @@ components:
         - ROUND_STATE_SUPERSEDED
     RequestId:
       type: object
-      description: "Identifies a mutating request: the same id with the same body has the effect of one."
+      description: "Identifies a mutating request. Repeating a request with the same ID and body has no further effect."
       properties:
         incarnation:
           type: string
@@ -759,7 +760,7 @@ components:
         sequence:
           type: string
           pattern: "^[0-9]+$"
-          description: "from 1, rising; one request in flight"
+          description: "starts at 1 and increases; at most one request in flight"
     Step:
       type: object
       properties:
@@ -776,7 +777,7 @@ components:
           type: boolean
         name:
           type: string
-          description: 'for people, "0042_add_email"; no part of the hash. Absent: only the id is known'
+          description: "display name, such as \"0042_add_email\"; not hashed. Absent: only the ID is known"
     Plan:
       type: object
       description: "Canonical encoding and hash: src/base/plan.h. An opaque plan has one step."
@@ -787,14 +788,14 @@ components:
           type: boolean
         retryWhenApplierLost:
           type: boolean
-          description: "an opaque plan may be run again by another applier once the lost one's sessions are gone"
+          description: "another applier may rerun an opaque plan once the lost applier's sessions have ended"
         steps:
           type: array
           items:
             $ref: "#/components/schemas/Step"
     Quorum:
       type: object
-      description: "Exactly one of the two; a roster implies its size."
+      description: "Set exactly one field. A roster implies the number of parties."
       properties:
         parties:
           type: integer
@@ -805,11 +806,11 @@ components:
             type: string
     Binding:
       type: object
-      description: "What the target database says it is. All empty: the caller has no database."
+      description: "The identity of the target database. All fields empty: the caller has no database."
       properties:
         mintedId:
           type: string
-          description: "minted in the fence row of this application"
+          description: "generated once and stored in this application's fence row"
         systemId:
           type: string
           description: "the server's system identifier"
@@ -820,7 +821,7 @@ components:
           description: "empty: \"default\""
     TargetOutcome:
       type: object
-      description: "An outcome as it stands in the target."
+      description: "An outcome recorded in the target database."
       properties:
         roundId:
           type: string
@@ -828,37 +829,37 @@ components:
           type: string
           pattern: "^[0-9]+$"
         state:
-          description: "SUCCEEDED: only that is ever written by a run"
+          description: "a run only ever records SUCCEEDED"
           allOf:
             - $ref: "#/components/schemas/RoundState"
     Snapshot:
       type: object
-      description: "What the caller read in the target in one snapshot, together with what is pending."
+      description: "The state that the caller read from the target database, in the same snapshot as the pending steps."
       properties:
         token:
           type: string
           pattern: "^[0-9]+$"
-          description: "of the fence row"
+          description: "the token in the fence row"
         lastOutcome:
           description: "the newest, if any"
           allOf:
             - $ref: "#/components/schemas/TargetOutcome"
         recent:
           type: array
-          description: "the newest steps that stand in the history, at most 256"
+          description: "the newest steps in the history, at most 256"
           items:
             $ref: "#/components/schemas/Step"
         lastStep:
           type: string
-          description: "the highest applied id, for people"
+          description: "the highest applied ID, for display"
         standing:
           type: array
-          description: "ids of the newest migrations of all that stand there, newest last, at most 256"
+          description: "IDs of the newest applied migrations, newest last, at most 256"
           items:
             type: string
         standingAll:
           type: boolean
-          description: "that is all"
+          description: "`standing` lists every applied migration"
     Outcome:
       type: object
       properties:
@@ -866,12 +867,12 @@ components:
           $ref: "#/components/schemas/RoundState"
         message:
           type: string
-          description: "for people: what happened, to what, what to do"
+          description: "human-readable description and advice"
         failedStep:
           type: string
         exitCode:
           type: integer
-          description: "of a wrapped tool, where it ended by itself"
+          description: "exit code of a wrapped tool, if it exited by itself"
         stepsDone:
           type: integer
           minimum: 0
@@ -882,14 +883,14 @@ components:
           pattern: "^[0-9]+$"
         inTarget:
           type: boolean
-          description: "stands in the target's own outcome table"
+          description: "recorded in the target database's outcome table"
         at:
           type: string
           format: date-time
         revision:
           type: string
           pattern: "^[0-9]+$"
-          description: "what LeaveRequest.acknowledge names"
+          description: "the value to pass as LeaveRequest.acknowledge"
         took:
           $ref: "#/components/schemas/Duration"
     Member:
@@ -916,17 +917,17 @@ components:
           $ref: "#/components/schemas/Duration"
         absent:
           type: boolean
-          description: "no process waits: its vote stands for it"
+          description: "no process is waiting; only the party's vote counts"
         voteUntil:
           type: string
           format: date-time
           description: "absent: it did not vote"
         reason:
           type: string
-          description: "of a vote"
+          description: "the reason given with the vote"
     Member.Standing:
       type: string
-      description: "STANDING_COUNTED: counts towards the quorum. STANDING_REPLACED: a newer incarnation of its party counts. STANDING_SURPLUS: not on the roster. STANDING_LAPSED: its lease or its deadline is over."
+      description: "STANDING_COUNTED: counts towards the quorum. STANDING_REPLACED: replaced by a newer incarnation of its party. STANDING_SURPLUS: not on the roster. STANDING_LAPSED: its lease or deadline has expired."
       enum:
         - STANDING_UNSPECIFIED
         - STANDING_COUNTED
@@ -949,10 +950,10 @@ components:
           pattern: "^[0-9]+$"
         fenced:
           type: boolean
-          description: "meaningful once it claimed"
+          description: "meaningful only if `claimed`"
         settling:
           type: boolean
-          description: "only finds out what happened, applies nothing"
+          description: "elected only to determine the outcome; applies nothing"
         claimed:
           type: boolean
         fromStep:
@@ -967,7 +968,7 @@ components:
         stepIndex:
           type: integer
           minimum: 0
-          description: "of the plan, from 0"
+          description: "zero-based index in the plan"
         stepCount:
           type: integer
           minimum: 0
@@ -1011,7 +1012,7 @@ components:
             type: string
         firstDifference:
           type: string
-          description: "the first step, or the stage, where the two plans differ, in words"
+          description: "describes the first step, or the stage, in which the plans differ"
     Round:
       type: object
       properties:
@@ -1037,10 +1038,10 @@ components:
         present:
           type: integer
           minimum: 0
-          description: "parties that count now"
+          description: "number of parties currently counted"
         missing:
           type: array
-          description: "of the roster"
+          description: "roster parties that are not present"
           items:
             type: string
         applier:
@@ -1069,30 +1070,30 @@ components:
           format: date-time
         waitsFor:
           type: string
-          description: "why a complete round does not go on: \"target is held by round ...\", \"nobody present may apply\""
+          description: "why a round with a full quorum has not started, for display"
         recovery:
           type: boolean
           description: "the round has been APPLYING once"
         cause:
-          description: "absent: a daemon of 0.1.0"
+          description: "absent: the daemon is version 0.1.0"
           allOf:
             - $ref: "#/components/schemas/Cause"
         gate:
           allOf:
             - $ref: "#/components/schemas/Gate"
-          description: "absent: this round passes no gate"
+          description: "absent: the release gate does not apply to this round"
     Gate:
       type: object
-      description: "What the release gate says of a round with a step that old code does not survive."
+      description: "The state of the release gate for a round with a step that breaks old code."
       properties:
         mode:
           $ref: "#/components/schemas/GateMode"
         shut:
           type: boolean
-          description: "the round waits for it"
+          description: "the gate is closed and holds the round"
         text:
           type: string
-          description: "why it is shut, or would be in the mode ENFORCE; empty: it is open"
+          description: "why it is closed, or would be in mode ENFORCE; empty: it is open"
         tolerates:
           type: array
           description: "the releases that its parties named"
@@ -1100,27 +1101,27 @@ components:
             type: string
         holds:
           type: array
-          description: "what runs of other releases"
+          description: "running instances of other releases"
           items:
             $ref: "#/components/schemas/Running"
         blind:
           type: array
-          description: "parties that name a release, and of which no instance ever reported"
+          description: "parties that name a release but whose instances have never reported"
           items:
             type: string
         opensAt:
           type: string
           format: date-time
-          description: "of a hold (--hold): if no old instance comes back before"
+          description: "when the hold (--hold) ends, unless an old instance reports again"
         openedBy:
           type: string
-          description: "an operator, with his reason"
+          description: "the operator who opened the gate, and the reason"
         unconfirmed:
           type: boolean
           description: "a party is unattended and no earlier release has reported; see SetGateRequest.confirm_unreported"
     GateMode:
       type: string
-      description: "GATE_MODE_UNSPECIFIED: as it is. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: says what it would hold, and lets it pass."
+      description: "GATE_MODE_UNSPECIFIED: in a request: no change. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: reports what would block the round, but does not block it."
       enum:
         - GATE_MODE_UNSPECIFIED
         - GATE_MODE_ENFORCE
@@ -1140,10 +1141,10 @@ components:
         silent:
           type: integer
           minimum: 0
-          description: "fell silent, and are not known to have ended: they may still run"
+          description: "stopped reporting without announcing a shutdown, so they may still be running"
     Attention:
       type: string
-      description: "How much a target wants of people: the order of a list. ATTENTION_NEEDS_SOMEBODY: it does not go on by itself, or ended badly. ATTENTION_WAITS: parties gather. ATTENTION_WORKS: somebody applies. ATTENTION_QUIET: nothing to do."
+      description: "How urgently a target needs an operator. Lists are sorted by it. ATTENTION_NEEDS_SOMEBODY: action required: the round is blocked or has failed. ATTENTION_WAITS: waiting for parties or for the release gate. ATTENTION_WORKS: running a migration. ATTENTION_QUIET: idle."
       enum:
         - ATTENTION_UNSPECIFIED
         - ATTENTION_NEEDS_SOMEBODY
@@ -1152,82 +1153,82 @@ components:
         - ATTENTION_QUIET
     Cause:
       type: object
-      description: "Why a round, or its target, stands where it stands, and what to type: the same words on every screen, made by the daemon."
+      description: "Explains the state of a round or target and suggests commands. The daemon writes the text, so that all clients show the same."
       properties:
         attention:
           $ref: "#/components/schemas/Attention"
         text:
           type: string
-          description: "one or two sentences, on one line, without times of day: those are the fields below"
+          description: "one or two sentences on one line; times are in the fields below"
         counts:
           type: array
-          description: "what is missing, counted"
+          description: "short summaries of what is missing"
           items:
             type: string
         next:
           type: array
-          description: "the best first; may be empty"
+          description: "best first; may be empty"
           items:
             $ref: "#/components/schemas/NextCommand"
         roundId:
           type: string
-          description: "that it speaks of; empty: of the target"
+          description: "the round described; empty: the target itself"
         state:
-          description: "of that round"
+          description: "that round's state"
           allOf:
             - $ref: "#/components/schemas/RoundState"
         here:
           type: array
-          description: "parties that count, or did at the end"
+          description: "parties that are counted, or were when the round ended"
           items:
             type: string
         missing:
           type: array
-          description: "parties that are awaited, by the roster, else by the round before"
+          description: "expected parties, from the roster or else from the previous round"
           items:
             type: string
         missingUnnamed:
           type: integer
           minimum: 0
-          description: "as many more, whose names nobody knows"
+          description: "number of further missing parties whose names are unknown"
         step:
           type: string
-          description: "that is applied now, or that failed"
+          description: "the step that is running or that failed"
         since:
           type: string
           format: date-time
-          description: "when it came to stand so: opened, elected, ended"
+          description: "when this state began: the round opened, elected an applier or ended"
         givesUpAt:
           type: string
           format: date-time
-          description: "when the first of those who wait gives up; absent: nobody waits"
+          description: "when the first waiter times out; absent: there are no waiters"
         nextAttemptAt:
           type: string
           format: date-time
-          description: "of an applier that waits for a lock"
+          description: "when an applier that is waiting for a lock retries"
         lock:
-          description: "absent: the applier waits for none, or does not say whose"
+          description: "absent: there is no lock wait, or the blocker is unknown"
           allOf:
             - $ref: "#/components/schemas/Lock"
     NextCommand:
       type: object
-      description: "A whole command for a shell. What only its reader knows stands there in capitals, or as \"...\"."
+      description: "A complete shell command. Placeholders for the user to replace are in capitals, or \"...\"."
       properties:
         command:
           type: string
         does:
           type: string
-          description: "Go on without ap-south"
+          description: "a short description of the command's effect"
     Lock:
       type: object
-      description: "A lock in the target's database that the applier waits for."
+      description: "A lock in the target database that the applier is waiting for."
       properties:
         pid:
           type: integer
-          description: "of the session that holds it; 0: not seen"
+          description: "the session that holds it; 0: not visible"
         holder:
           type: string
-          description: "that session in words"
+          description: "a description of that session"
     Visit:
       type: object
       properties:
@@ -1291,20 +1292,20 @@ components:
         now:
           type: string
           format: date-time
-          description: "the store's time at which this was true"
+          description: "the store's time for this state"
         frozen:
           type: boolean
-          description: "an invariant failed: nothing is committed for this target until the daemon is mended"
+          description: "an invariant failed: nothing is committed for this target until the daemon is fixed and restarted"
         resync:
-          description: "absent: it does not resynchronise"
+          description: "absent: the target is not resynchronising"
           allOf:
             - $ref: "#/components/schemas/Resync"
         cause:
-          description: "of the round that matters most, or of the target itself"
+          description: "for the most urgent round, or for the target itself"
           allOf:
             - $ref: "#/components/schemas/Cause"
         lastRound:
-          description: "the newest with an outcome, once `rounds` does not hold it any more; its members are all who ever came"
+          description: "the newest round with an outcome, once it has left `rounds`; it lists every member that ever joined"
           allOf:
             - $ref: "#/components/schemas/Round"
         gateMode:
@@ -1324,19 +1325,19 @@ components:
             $ref: "#/components/schemas/Excuse"
         standing:
           type: array
-          description: "ids of the newest migrations that stand in the database, as the parties saw it last; newest last, at most 256"
+          description: "IDs of the newest applied migrations, as last reported by the parties; newest last, at most 256"
           items:
             type: string
         standingAll:
           type: boolean
-          description: "`standing` is all that stands"
+          description: "`standing` lists every applied migration"
         opaqueApplied:
           type: array
           items:
             $ref: "#/components/schemas/OpaqueApplied"
     OpaqueApplied:
       type: object
-      description: "The opaque plan of a stage that succeeded last."
+      description: "The last opaque plan that succeeded in a stage."
       properties:
         stage:
           $ref: "#/components/schemas/Stage"
@@ -1344,7 +1345,7 @@ components:
           type: string
     Resync:
       type: object
-      description: "The store went back in time below this target, or began anew: until then everybody's memory is taken, and nothing is granted."
+      description: "The store was restored or reset. Elections are paused until `until`, while the daemon collects the state that clients remember."
       properties:
         since:
           type: string
@@ -1358,7 +1359,7 @@ components:
           type: string
     RememberedRound:
       type: object
-      description: "A round as the caller saw it last."
+      description: "A round as the caller last saw it."
       properties:
         id:
           type: string
@@ -1376,12 +1377,12 @@ components:
         token:
           type: string
           pattern: "^[0-9]+$"
-          description: "of that grant"
+          description: "that grant's token"
         fenced:
           type: boolean
     Memory:
       type: object
-      description: "What the caller saw of the target last: by this a store that went back in time is found out."
+      description: "The target's state as the caller last saw it, which lets the daemon detect a restored or reset store."
       properties:
         epoch:
           type: string
@@ -1392,12 +1393,12 @@ components:
           type: string
           pattern: "^[0-9]+$"
         round:
-          description: "the caller's own"
+          description: "the caller's own round"
           allOf:
             - $ref: "#/components/schemas/RememberedRound"
     EventKind:
       type: string
-      description: "EVENT_KIND_ROUND_MOVED: state_from -> state_to. EVENT_KIND_PARTY_REPLACED: by a newer incarnation; `incarnation` is the newer one. EVENT_KIND_APPLIER_GRANTED: token. EVENT_KIND_EVIDENCE: a report that came too late to decide anything. EVENT_KIND_ROUND_RETIRED: it lingered long enough, and only history knows it now. EVENT_KIND_GRACE_GIVEN: leases were extended once, after a restart. EVENT_KIND_TOKEN_RAISED: the target knew a higher one. EVENT_KIND_RESYNC_BEGUN: the store went back in time, or began anew: nothing is granted for a time. EVENT_KIND_VOTE_STANDS: no process waits for the party any more, its vote does. EVENT_KIND_RELEASE_CAME: the first instance of a release in a party; `text` names the release. EVENT_KIND_RELEASE_GONE: the last one has ended. EVENT_KIND_GATE_SET: by an operator. EVENT_KIND_RELEASE_SILENT: instances of a release were not heard of for the length of their lease. EVENT_KIND_RELEASE_HEARD: silent ones are heard of again."
+      description: "EVENT_KIND_ROUND_MOVED: state_from -> state_to. EVENT_KIND_PARTY_REPLACED: by a newer incarnation; `incarnation` is the newer one. EVENT_KIND_APPLIER_GRANTED: token. EVENT_KIND_EVIDENCE: a report that arrived too late to affect the outcome. EVENT_KIND_ROUND_RETIRED: the round was removed from the target's state; only its events remain. EVENT_KIND_GRACE_GIVEN: leases were extended once, after a restart. EVENT_KIND_TOKEN_RAISED: the target database had a higher token. EVENT_KIND_RESYNC_BEGUN: the store was restored or reset; elections are paused. EVENT_KIND_VOTE_STANDS: the party's process has exited; its vote still counts. EVENT_KIND_RELEASE_CAME: the first instance of a release in a party; `text` names the release. EVENT_KIND_RELEASE_GONE: the last such instance has stopped. EVENT_KIND_GATE_SET: by an operator. EVENT_KIND_RELEASE_SILENT: instances of a release did not report for a full lease. EVENT_KIND_RELEASE_HEARD: silent instances reported again."
       enum:
         - EVENT_KIND_UNSPECIFIED
         - EVENT_KIND_ROUND_OPENED
@@ -1459,13 +1460,13 @@ components:
           pattern: "^[0-9]+$"
         text:
           type: string
-          description: "why, or what, in words"
+          description: "human-readable reason or detail"
         actor:
           type: string
-          description: "of an operator's action: who"
+          description: "the operator, for an operator's action"
         planHash:
           type: string
-          description: "of a round that opened; absent: a daemon that does not tell"
+          description: "set for ROUND_OPENED; absent: an older daemon"
     JoinRequest:
       type: object
       properties:
@@ -1480,7 +1481,7 @@ components:
           allOf:
             - $ref: "#/components/schemas/Plan"
         quorum:
-          description: "absent: the pin's; refused where there is none"
+          description: "absent: use the pin; rejected if there is none"
           allOf:
             - $ref: "#/components/schemas/Quorum"
         timeout:
@@ -1496,10 +1497,10 @@ components:
           description: "counts, but may not be elected"
         failOnDivergence:
           type: boolean
-          description: "recorded for the others to see; the client acts on it"
+          description: "only recorded for other parties to see; the client enforces it"
         again:
           type: boolean
-          description: "apply an opaque plan that is remembered as applied"
+          description: "apply an opaque plan even if it is recorded as applied"
         checked:
           type: boolean
           description: "the caller knows that its opaque plan is pending"
@@ -1518,17 +1519,17 @@ components:
         voteFor:
           allOf:
             - $ref: "#/components/schemas/Duration"
-          description: "Set: the party votes, and its vote stands for so long, whether this process waits or not. The answer is DONE where nobody needs to stay (the vote is counted, and others are missing), else WAIT as for any other."
+          description: "If set, the party votes, and the vote stays valid for this long whether or not this process waits. The verdict is DONE if the caller can exit (the vote is counted and other parties are missing), and otherwise WAIT."
         hold:
           allOf:
             - $ref: "#/components/schemas/Duration"
-          description: "the gate stays shut for so long after the last instance of another release has ended"
+          description: "keep the gate closed for this long after the last instance of another release has stopped"
         unattended:
           type: boolean
           description: "the gate stays closed while no earlier release has reported; false: the caller gets a notice"
     Verdict:
       type: string
-      description: "VERDICT_WAIT: a member of `round_id` now: renew and watch. VERDICT_NOTHING_PENDING: the visit is noted. VERDICT_APPLIED: this plan has been applied already: `round_id`'s outcome, or the memory of an opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is held by a round that is not known to have succeeded or failed. VERDICT_SETTLE: nothing pending here, but a round waits for somebody to look: renew and watch, claim when elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: kept, but it decided nothing (a stale token)."
+      description: "VERDICT_WAIT: the caller is a member of `round_id`: renew and watch. VERDICT_NOTHING_PENDING: the visit was recorded. VERDICT_APPLIED: already applied: by `round_id`, or recorded as an applied opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is blocked by a round whose outcome is unknown. VERDICT_SETTLE: nothing is pending, but a round's outcome must be determined: renew and watch, and claim if elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: recorded without effect, because the token is stale."
       enum:
         - VERDICT_UNSPECIFIED
         - VERDICT_WAIT
@@ -1551,7 +1552,7 @@ components:
         target:
           $ref: "#/components/schemas/Target"
         leaseLeft:
-          description: "of the stored lease; counts from before the request was sent"
+          description: "time left on the stored lease; count it from before the request was sent"
           allOf:
             - $ref: "#/components/schemas/Duration"
         renewAfter:
@@ -1560,7 +1561,7 @@ components:
             - $ref: "#/components/schemas/Duration"
         notice:
           type: string
-          description: "e.g. that a pin overrides the caller's N, or that two live processes use one party's name"
+          description: "e.g. that a pin overrides the caller's quorum, or that two live processes use one party name"
     RenewRequest:
       type: object
       properties:
@@ -1571,7 +1572,7 @@ components:
         token:
           type: string
           pattern: "^[0-9]+$"
-          description: "of an applier: which grant it renews"
+          description: "for an applier: the token of the grant to renew"
         memory:
           $ref: "#/components/schemas/Memory"
     RenewResponse:
@@ -1589,7 +1590,7 @@ components:
           pattern: "^[0-9]+$"
     Finding:
       type: object
-      description: "What the claim in the target found of the round's steps: src/migration/target compares, the daemon decides."
+      description: "The state of the round's steps in the target database, read after the claim. The client compares; the daemon decides."
       properties:
         kind:
           $ref: "#/components/schemas/Finding.Kind"
@@ -1602,18 +1603,18 @@ components:
           $ref: "#/components/schemas/TargetOutcome"
         committed:
           type: array
-          description: "steps of the round that stand in the history"
+          description: "steps of the round that are in the history"
           items:
             type: string
         sessionsGone:
           type: boolean
-          description: "no server session of the lost unfenced run is left, as seen in the target"
+          description: "the target database has no session left from the lost unfenced run"
         begunBy:
           type: string
-          description: "the round whose mark stands, this one or one that the store has lost; may be empty"
+          description: "the round that left the dirty marker: this one, or one that the store lost; may be empty"
     Finding.Kind:
       type: string
-      description: "KIND_WHOLE: exactly the round's plan is pending. KIND_NOTHING: nothing of it is left. KIND_SUFFIX: the steps from `from_step` on are left, the first atomic or not begun. KIND_OUTCOME: this round's own outcome stands in the target. KIND_BEGUN: `step_id`, which runs outside a transaction, was begun by `begun_by` and not finished. KIND_OTHER: anything else is pending. KIND_UNKNOWN: an opaque plan: cannot be compared."
+      description: "KIND_WHOLE: exactly the round's plan is pending. KIND_NOTHING: no step of the plan is pending. KIND_SUFFIX: the steps from `from_step` on are pending; the first is atomic or has not started. KIND_OUTCOME: this round's outcome is recorded in the target database. KIND_BEGUN: the non-transactional step `step_id` was started by `begun_by` and did not finish. KIND_OTHER: different steps are pending. KIND_UNKNOWN: an opaque plan: cannot be compared."
       enum:
         - KIND_UNSPECIFIED
         - KIND_WHOLE
@@ -1640,7 +1641,7 @@ components:
         fenced:
           type: boolean
         finding:
-          description: "of a complete claim"
+          description: "for CLAIM_COMPLETE"
           allOf:
             - $ref: "#/components/schemas/Finding"
         rowToken:
@@ -1648,10 +1649,10 @@ components:
           pattern: "^[0-9]+$"
         reason:
           type: string
-          description: "of a decline"
+          description: "for CLAIM_DECLINED"
     ConfirmRequest.Claim:
       type: string
-      description: "CLAIM_REFUSED: the row holds `row_token`. CLAIM_DECLINED: the database cannot be reached, or refuses."
+      description: "CLAIM_REFUSED: the fence row holds `row_token`. CLAIM_DECLINED: the database is unreachable or returned an error."
       enum:
         - CLAIM_UNSPECIFIED
         - CLAIM_COMPLETE
@@ -1726,7 +1727,7 @@ components:
           $ref: "#/components/schemas/Memory"
     ReportRequest.Result:
       type: string
-      description: "RESULT_CHANGED: the history already held a step: compare anew. RESULT_FENCED_OUT: a guard found `row_token`."
+      description: "RESULT_CHANGED: the history already contained a step, so the plan must be compared again. RESULT_FENCED_OUT: a guard found `row_token`."
       enum:
         - RESULT_UNSPECIFIED
         - RESULT_SUCCEEDED
@@ -1755,7 +1756,7 @@ components:
         token:
           type: string
           pattern: "^[0-9]+$"
-          description: "of a running applier, with session_ended and finding"
+          description: "set by a running applier, with session_ended and finding"
         sessionEnded:
           type: boolean
         finding:
@@ -1766,7 +1767,7 @@ components:
           description: "the revision of a FAILED outcome that the party has seen"
         party:
           type: string
-          description: "of an acknowledgement by a process that is no member"
+          description: "set when a process that is not a member acknowledges"
     LeaveResponse:
       type: object
       properties:
@@ -1783,7 +1784,7 @@ components:
           type: string
         roundId:
           type: string
-          description: "empty: the round that holds the target, else all that gather"
+          description: "empty: the round that holds the target, or else all gathering rounds"
         reason:
           type: string
           description: "required"
@@ -1822,15 +1823,15 @@ components:
           pattern: "^[0-9]+$"
           description: "FINISH: the one that BEGIN granted"
         verdict:
-          description: "FINISH: SUCCEEDED or FAILED, where the target has no outcome of its own"
+          description: "FINISH: SUCCEEDED or FAILED, if the target database records no outcome"
           allOf:
             - $ref: "#/components/schemas/RoundState"
         attestStopped:
           type: boolean
-          description: "processes and sessions of the lost run are gone"
+          description: "the operator confirms that the lost run's processes and sessions have ended"
         attestDatabaseGone:
           type: boolean
-          description: "there is nothing to claim any more"
+          description: "the operator confirms that the database no longer exists, so there is no fence to claim"
         claimed:
           type: boolean
           description: "the fence was claimed with `token`"
@@ -1864,11 +1865,11 @@ components:
         reason:
           type: string
         pin:
-          description: "absent: as it is"
+          description: "absent: no change"
           allOf:
             - $ref: "#/components/schemas/SetTargetRequest.Pin"
         excuse:
-          description: "`party`, `reason`; for how long: excuse_for"
+          description: "set `party` and `reason`; the duration is excuse_for"
           allOf:
             - $ref: "#/components/schemas/Excuse"
         excuseFor:
@@ -1876,12 +1877,12 @@ components:
           allOf:
             - $ref: "#/components/schemas/Duration"
         rebind:
-          description: "absent: as it is"
+          description: "absent: no change"
           allOf:
             - $ref: "#/components/schemas/Binding"
         newName:
           type: boolean
-          description: "the party to excuse may be one that never came to this target; else that is refused (PARTY_UNKNOWN)"
+          description: "allow excusing a party that has never joined this target; otherwise PARTY_UNKNOWN"
     SetTargetRequest.Pin:
       type: object
       properties:
@@ -1905,7 +1906,7 @@ components:
           type: string
         planHash:
           type: string
-          description: "of a plan that gathers or is applied here; at least its first 8 digits. Empty with `withdraw`"
+          description: "a plan that is gathering or running; at least the first 8 digits. Empty with `withdraw`"
         voteFor:
           allOf:
             - $ref: "#/components/schemas/Duration"
@@ -1915,10 +1916,10 @@ components:
           description: "at most 200 bytes"
         host:
           type: string
-          description: "who voted, and where"
+          description: "the voter's user and host"
         withdraw:
           type: boolean
-          description: "takes back whatever vote of the party stands"
+          description: "withdraw the party's current vote"
     VoteResponse:
       type: object
       properties:
@@ -1942,10 +1943,10 @@ components:
           description: "random, one per start of the application; at most 64 bytes"
         host:
           type: string
-          description: "where it runs, for people"
+          description: "where it runs, for display"
         replaces:
           type: string
-          description: "an instance of this party that is known to have ended: it ran in the same place before"
+          description: "an instance of this party that ran in the same place and is known to have stopped"
         ended:
           type: boolean
           description: "the application's process has ended"
@@ -1954,10 +1955,10 @@ components:
       properties:
         holdBack:
           type: boolean
-          description: "An application of this release should not start now: a migration that it does not survive is being applied."
+          description: "This release should not start now, because an incompatible migration is running."
         notice:
           type: string
-          description: "for people: why; or that the schema is newer than this release"
+          description: "for display: the reason, or that the schema is newer than this release"
         renewAfter:
           $ref: "#/components/schemas/Duration"
     Instance:
@@ -1977,13 +1978,13 @@ components:
         seen:
           type: string
           format: date-time
-          description: "at least then it was heard of"
+          description: "the last stored report; there may have been a later one"
         silent:
           type: boolean
-          description: "it was not heard of for so long that it may have ended"
+          description: "it stopped reporting, and may or may not be running"
         heldBack:
           type: boolean
-          description: "it came while a migration was applied that it does not survive; it may run all the same"
+          description: "it appeared during an incompatible migration; it may be running nevertheless"
     ListPresencesResponse:
       type: object
       properties:
@@ -1993,7 +1994,7 @@ components:
             $ref: "#/components/schemas/Instance"
         nextAfter:
           type: string
-          description: "empty: that was all"
+          description: "empty: this is the last page"
     SetGateRequest:
       type: object
       properties:
@@ -2010,13 +2011,13 @@ components:
           $ref: "#/components/schemas/GateMode"
         open:
           type: boolean
-          description: "lets the rounds that gather now pass once, whatever runs"
+          description: "open the gate once, for the rounds that are gathering now, whatever is running"
         confirmGone:
           type: string
-          description: "an instance that fell silent, or a party: all of its silent ones. Refused for a live one"
+          description: "a silent instance, or a party for all its silent instances. Rejected for a live instance"
         forget:
           type: string
-          description: "a party whose reports were a mistake: it never reported"
+          description: "discard this party's reports, as if it had never reported"
         exempt:
           type: string
           description: "a party that need not report"
@@ -2026,7 +2027,7 @@ components:
           description: "0 ends the exemption"
         confirmUnreported:
           type: boolean
-          description: "for the rounds that gather now: old code without a sidecar has stopped"
+          description: "for the rounds that are gathering now: confirms that old code without a sidecar has stopped"
     SetGateResponse:
       type: object
       properties:
@@ -2046,7 +2047,7 @@ components:
           type: string
           pattern: "^[0-9]+$"
         state:
-          description: "of the round that holds the target, else of the newest; UNSPECIFIED: none"
+          description: "state of the round that holds the target, or else of the newest; UNSPECIFIED: no round"
           allOf:
             - $ref: "#/components/schemas/RoundState"
         present:
@@ -2057,7 +2058,7 @@ components:
           minimum: 0
         text:
           type: string
-          description: "one line for people"
+          description: "one line, for display"
         changedAt:
           type: string
           format: date-time
@@ -2077,10 +2078,10 @@ components:
         now:
           type: string
           format: date-time
-          description: "the store's clock, by which leases are judged"
+          description: "the store's clock, which determines lease expiry"
         notReady:
           type: string
-          description: "why the daemon cannot serve all that is asked now, e.g. a store that takes no writes; empty: it can"
+          description: "why the daemon is not ready, e.g. a read-only store; empty: it is ready"
     WatchTargetResponse:
       type: object
       properties:
@@ -2090,12 +2091,12 @@ components:
             - $ref: "#/components/schemas/Target"
         events:
           type: array
-          description: "what led to it, since the one before"
+          description: "the events since the previous response"
           items:
             $ref: "#/components/schemas/Event"
         gap:
           type: boolean
-          description: "events in between are missing; the state is whole"
+          description: "some events are missing; the state is complete"
     WatchTargetsResponse:
       type: object
       properties:
@@ -2131,7 +2132,7 @@ components:
           description: "counted once per generation"
         incarnation:
           type: string
-          description: "entering again with the same one changes nothing"
+          description: "entering again with the same incarnation has no effect"
         lease:
           $ref: "#/components/schemas/Duration"
         wait:
@@ -2187,12 +2188,12 @@ components:
           minimum: 0
         parties:
           type: array
-          description: "who is here, at most 100"
+          description: "the parties present, at most 100"
           items:
             type: string
         text:
           type: string
-          description: "one line for people"
+          description: "one line, for display"
         endedAt:
           type: string
           format: date-time
@@ -2205,7 +2206,7 @@ components:
             $ref: "#/components/schemas/BarrierSummary"
         nextPageToken:
           type: string
-          description: "empty: that was all. A page may show fewer than were asked for, or none, and not be the last"
+          description: "empty: this is the last page. Earlier pages may be short or empty"
     BarrierResponse:
       type: object
       properties:
@@ -2227,4 +2228,4 @@ components:
           description: "the caller's entry opened it: true for exactly one caller of a generation"
         reason:
           type: string
-          description: "of a sever"
+          description: "the reason, if severed"

@@ -1,4 +1,4 @@
-// connections.h - how many connections this process takes, over all of its ports.
+// connections.h - the process-wide connection limit, across all ports.
 //
 // One object is shared by every listener: a connection holds one Slot for as long as it is open. Threads: any.
 #pragma once

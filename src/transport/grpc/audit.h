@@ -1,4 +1,4 @@
-// audit.h - syzygy.v1.Audit over gRPC. Made once for a server and kept until after its shutdown. Threads: any.
+// audit.h - syzygy.v1.Audit over gRPC. Create one per server and keep it until after shutdown. Thread-safe.
 #pragma once
 
 #include <grpcpp/impl/codegen/service_type.h>

@@ -1,4 +1,4 @@
-// barrier.h - syzygy.v1.Barrier over gRPC. Made once for a server and kept until after its shutdown. Threads: any.
+// barrier.h - syzygy.v1.Barrier over gRPC. Create one per server and keep it until after shutdown. Thread-safe.
 #pragma once
 
 #include <grpcpp/impl/codegen/service_type.h>

@@ -15,14 +15,14 @@ namespace syzygy::transport {
 Error shutting_down() {
   return {ErrorCode::kUnavailable,
           "SHUTTING_DOWN",
-          "This daemon is shutting down. Ask again, here once it is back, or at another one.",
+          "This daemon is shutting down. Try again later, or use another daemon.",
           {},
           Duration{1'000}};
 }
 
 namespace {
 
-// What a client certificate that was verified says of its owner.
+// The names in the verified client certificate.
 std::vector<std::string> names_of_peer(const grpc::CallbackServerContext& call) {
   std::vector<std::string> names;
   const auto peer = call.auth_context();
@@ -44,7 +44,7 @@ api::Caller caller_of(const Context& context, const grpc::CallbackServerContext&
   std::optional<access::IdentityPtr> known;
   if (first == last) {
     if (context.bearer.knows_certificates()) known = context.bearer.who({}, names_of_peer(call));
-  } else if (std::next(first) == last) {  // exactly one: which of two would count nobody should have to ask
+  } else if (std::next(first) == last) {  // two authorization headers would be ambiguous
     known = context.bearer.who(std::string_view(first->second.data(), first->second.size()));
   }
   caller.authorised = known.has_value();

@@ -1,4 +1,4 @@
-// context.h - what every call of this port needs: the service, the token, the threads that write, the calls that wait.
+// context.h - the state shared by all gRPC calls: the service, credentials, writer threads and waiting calls.
 //
 // One for the server; outlives every call. Threads: any.
 #pragma once
@@ -28,23 +28,23 @@ struct Context {
   Parking parking;
   std::atomic<std::uint64_t> calls{0};
   std::atomic<std::uint64_t> streams{0};
-  std::atomic<std::uint64_t> gaps{0};  // updates that slow readers did not get one by one
+  std::atomic<std::uint64_t> gaps{0};  // updates dropped for slow readers
   // Last: their threads end before what they use.
   Fanout reading{1};  // for calls that read the store
   Fanout fanout;
 };
 
-// What a caller is told once the server stops.
+// The error returned once the server is stopping.
 Error shutting_down();
 
-// Who asks: address, and what bearer token or client certificate say of the caller.
+// The caller's address, and its identity from the bearer token or client certificate.
 api::Caller caller_of(const Context& context, const grpc::CallbackServerContext& call);
 
-// Names this daemon's version in the answer's initial metadata, before anything of it is sent. A client that is newer
-// or older can then say so; daemons of 0.1.0 name none.
+// Adds the daemon's version to the initial metadata, so that clients can report a mismatch. Call it before sending
+// anything. Version 0.1.0 sends none.
 void say_version(grpc::CallbackServerContext& call);
 
-// `wait`, but not beyond the call's own deadline: nobody would hear the answer.
+// Caps `wait` at the call's deadline.
 Duration within_deadline(Duration wait, const grpc::CallbackServerContext& call);
 
 }  // namespace syzygy::transport

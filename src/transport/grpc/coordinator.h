@@ -1,6 +1,6 @@
-// coordinator.h - syzygy.v1.Coordinator over gRPC: translates, asks the service, answers. Decides nothing.
+// coordinator.h - syzygy.v1.Coordinator over gRPC. It only translates between the wire and api::Service.
 //
-// Made once for a server and kept until after its shutdown. Threads: gRPC's, any.
+// Create one per server and keep it until after shutdown. Thread-safe.
 #pragma once
 
 #include <grpcpp/impl/codegen/service_type.h>

@@ -46,7 +46,7 @@ void Fanout::run(Shard& shard) {
       if (shard.waiting.empty()) return;
       batch.swap(shard.waiting);
     }
-    for (Work& work : batch) std::exchange(work, Work())();  // what it holds goes with it, not with the batch
+    for (Work& work : batch) std::exchange(work, Work())();  // frees its captures immediately
     // A burst of 10,000 must not leave its memory behind.
     batch.clear();
     if (batch.capacity() > 1'024) batch.shrink_to_fit();

@@ -1,7 +1,7 @@
-// fanout.h - a few threads that write to the callers, so that no engine thread ever does.
+// fanout.h - a thread pool that writes responses, so that engine threads never do.
 //
-// One commit may answer 10,000 callers, and each answer costs a system call: the threads share them out. Work of one
-// shard runs in order on one thread; the shards run side by side. Threads: post() from any.
+// One commit may answer 10,000 callers, at one system call each. Work in one shard runs in order on one thread; shards
+// run in parallel. post() is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,7 @@ class Fanout {
   using Work = std::move_only_function<void()>;  // must not throw
 
   explicit Fanout(std::size_t threads);
-  ~Fanout();  // does what was posted, then joins
+  ~Fanout();  // runs the posted work, then joins
   Fanout(const Fanout&) = delete;
   Fanout& operator=(const Fanout&) = delete;
 

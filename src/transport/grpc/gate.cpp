@@ -9,7 +9,7 @@ bool Gate::enter() {
 }
 
 void Gate::leave() {
-  // Told under the lock: who waits may destroy the gate as soon as it is empty.
+  // Notify under the lock, because the waiter may destroy the gate as soon as it is empty.
   const std::lock_guard lock(mutex_);
   if (--open_ == 0) empty_.notify_all();
 }

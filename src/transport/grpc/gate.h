@@ -1,8 +1,7 @@
-// gate.h - how many calls and streams are open, and whether a new one is still served.
+// gate.h - counts open calls and streams, and decides whether new ones are served. Unrelated to the release gate.
 //
-// Counts what has reached a handler of ours, from its start until gRPC has done with it: an idle connection counts
-// nothing, nor does a request that never came whole. After close() a newcomer counts as well, but must be refused, so
-// that its refusal still gets out. Threads: any.
+// A call counts from the start of its handler until gRPC is done with it; idle connections and incomplete requests do
+// not count. After close(), a new call must be refused but still counts, so that the refusal is delivered. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -15,12 +14,12 @@ namespace syzygy::transport {
 
 class Gate {
  public:
-  // False: closed; refuse the call. Each enter(), whatever it returned, is followed by one leave().
+  // Returns false if the gate is closed and the call must be refused. Always pair it with one leave().
   bool enter();
   void leave();
 
   void close();
-  // Waits until nothing is open. False: something still was after that time.
+  // Waits until no call is open. Returns false on timeout.
   bool wait_empty(Duration timeout);
 
  private:

@@ -28,7 +28,7 @@ constexpr std::chrono::milliseconds kSweepAtLimit{20};
 constexpr unsigned kSweep = 60;  // in beats
 constexpr unsigned kSweepCrowded = 4;
 
-// A connection that gRPC owns. The descriptor's number alone proves nothing: it is used again.
+// A connection that gRPC owns. Descriptor numbers are reused, so the number alone does not identify it.
 struct Handed {
   int descriptor;
   dev_t device;
@@ -41,9 +41,9 @@ struct Handed {
   }
 };
 
-// gRPC greets each connection that it is handed, on the thread that hands it over, and that costs it far more than it
-// costs anybody to connect and hang up. So those who did are not handed over: else they are a queue in which whoever
-// waits for an answer stands at the end. In HTTP/2 nobody closes one direction only.
+// gRPC sets up each connection on the thread that hands it over, which costs far more than connecting and
+// disconnecting. Connections that are already closed are therefore dropped, or they would delay real clients. HTTP/2
+// peers never half-close.
 bool hung_up(int descriptor) {
   pollfd state{.fd = descriptor, .events = POLLRDHUP, .revents = 0};
   return ::poll(&state, 1, 0) > 0;
@@ -65,8 +65,8 @@ class AsioListener final : public Listener {
       tcp::resolver resolver(io_);
       const auto found = resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
       if (error || found.empty()) {
-        return failed("LISTEN_FAILED",
-                      fmt::format("Cannot listen on {}: the host is not known ({}).", where, error.message()));
+        return failed("LISTEN_FAILED", fmt::format("Cannot listen on {}: the host name cannot be resolved ({}).", where,
+                                                   error.message()));
       }
       endpoint = found.begin()->endpoint();
     }
@@ -81,10 +81,9 @@ class AsioListener final : public Listener {
     if (!error) (void)acceptor_.bind(endpoint, error);
     if (!error) (void)acceptor_.listen(4'096, error);
     if (error == asio::error::address_in_use) {
-      return failed("ADDRESS_IN_USE",
-                    fmt::format("Cannot listen on {}: another process listens there. Stop it, or choose another "
-                                "address (port 0 takes any free one).",
-                                where));
+      return failed("ADDRESS_IN_USE", fmt::format("Cannot listen on {}: the address is already in use. Stop the other "
+                                                  "process, or choose another address (port 0 picks a free port).",
+                                                  where));
     }
     if (error) return failed("LISTEN_FAILED", fmt::format("Cannot listen on {}: {}.", where, error.message()));
     (void)fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
@@ -121,7 +120,7 @@ class AsioListener final : public Listener {
         return;
       }
       if (!error) hand_over(std::move(socket));
-      accept();  // other errors are of that one connection: it went away again
+      accept();  // other errors affect only that connection
     });
   }
 
@@ -155,8 +154,7 @@ class AsioListener final : public Listener {
     beat_.expires_after(kBeat);
     beat_.async_wait([this](error_code error) {
       if (error) return;
-      // A call of the system for each connection, and so a part of what a thousand who only wait cost: often only where
-      // their places may soon be wanted.
+      // A sweep costs one system call per connection, so sweep often only when the limit is near.
       if (++beats_ % (4 * connections_->open() > 3 * connections_->max() ? kSweepCrowded : kSweep) == 0) sweep();
       every_();
       beat();

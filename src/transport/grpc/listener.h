@@ -1,10 +1,10 @@
-// listener.h - accepts connections by Asio and hands each descriptor to gRPC.
+// listener.h - accepts connections with Asio and hands each descriptor to gRPC.
 //
-// gRPC 1.51 accepts no more for good after one EMFILE (CVE-2023-4785), and has no limit of connections: here a
-// connection beyond the limit is accepted and closed, so is one whose peer hung up while it waited to be accepted, and
-// a lack of descriptors is waited out. gRPC closes what it was handed without a word, so a connection's Slot is given
-// back when its descriptor is seen to be another one's or nobody's. Owns one thread, which also runs `every` at each
-// beat. Threads: start(), stop() from one; the numbers from any.
+// gRPC 1.51 stops accepting permanently after one EMFILE (CVE-2023-4785), and has no connection limit. This listener
+// closes connections that exceed the limit or whose peer has already disconnected, and waits out a shortage of
+// descriptors. gRPC closes descriptors without notice, so a Slot is released when its descriptor is found to be closed
+// or reused. Owns one thread, which also runs `every`. Call start() and stop() from one thread; the getters are
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ class Listener {
   // `take` owns the descriptor from then on. `every` runs about four times a second.
   virtual void run(std::function<void(int descriptor)> take, std::function<void()> every) = 0;
 
-  // Accepts nothing more; `take` and `every` are not called any more once it returned.
+  // Stops accepting. Neither `take` nor `every` is called after it returns.
   virtual void stop() = 0;
 
   [[nodiscard]] virtual std::uint16_t port() const = 0;

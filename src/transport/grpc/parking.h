@@ -1,6 +1,6 @@
-// parking.h - the calls that wait: found again when the server stops, so that each is told to go elsewhere.
+// parking.h - the registry of waiting calls, so that shutdown can tell each to retry elsewhere.
 //
-// Threads: any. After close() a newcomer is ended at once.
+// Thread-safe. After close(), a new call is ended immediately.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// presence.h - syzygy.v1.Presence over gRPC. Made once for a server and kept until after its shutdown. Threads: any.
+// presence.h - syzygy.v1.Presence over gRPC. Create one per server and keep it until after shutdown. Thread-safe.
 #pragma once
 
 #include <grpcpp/impl/codegen/service_type.h>

@@ -34,14 +34,14 @@ namespace {
 constexpr int kMetadataBytesMax = 16 * 1024;
 constexpr int kLookaheadBytes = 1 << 20;
 constexpr int kStreamsPerConnectionMax = 20'000;
-constexpr int kClientPingEveryMin = 5'000;  // ms; a client that pings more often is told to go away
+constexpr int kClientPingEveryMin = 5'000;  // ms; a client that pings more often gets GOAWAY
 
 int milliseconds(Duration duration) {
   return static_cast<int>(std::min<std::int64_t>(duration.count(), std::numeric_limits<int>::max()));
 }
 
-// The library takes another certificate only from files that it watches. It would also take halves of a pair, while the
-// operator's files are replaced one after the other: so these are our own, in memory, and hold only what was checked.
+// gRPC reloads certificates only from files that it watches, and would load a mismatched pair while the operator
+// replaces them. It therefore watches our in-memory files, which hold only validated content.
 class WatchedCertificate {
  public:
   static std::unique_ptr<WatchedCertificate> make(const Tls& tls) {
@@ -104,16 +104,16 @@ std::shared_ptr<grpc::ServerCredentials> fixed_credentials(const std::optional<T
 void prepare_library() {
   static std::once_flag once;
   std::call_once(once, [] {
-    // Debian's Abseil looks for deadlocks at every lock; gRPC's locks are not ours to mend.
+    // Debian's Abseil runs deadlock detection on every lock, and we cannot fix gRPC's locks.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
     grpc::EnableDefaultHealthCheckService(true);
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();
-    // The health service of the library knows no descriptors; reflection shows its methods only if they are linked in.
+    // gRPC's health service has no descriptors; reflection lists its methods only if they are linked in.
     (void)grpc::health::v1::HealthCheckRequest::descriptor();
   });
 }
 
-// Calls that later versions have, and other services have: the library would only say that they are unimplemented.
+// Answers unknown methods with a useful error instead of gRPC's bare UNIMPLEMENTED.
 class UnknownCalls final : public grpc::CallbackGenericService {
   class Refusal final : public grpc::ServerGenericBidiReactor {
     void OnDone() override { delete this; }
@@ -122,13 +122,12 @@ class UnknownCalls final : public grpc::CallbackGenericService {
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* call) override {
     const std::string version(kVersion);
     auto* refusal = new Refusal;
-    refusal->Finish(
-        to_status({ErrorCode::kUnimplemented,
-                   "CALL_UNKNOWN",
-                   "This is syzygyd " + version + ", which does not know the call " + printable(call->method(), 200) +
-                       ": it is older than the program that asks. Upgrade syzygyd.",
-                   {{"version", version}},
-                   std::nullopt}));
+    refusal->Finish(to_status({ErrorCode::kUnimplemented,
+                               "CALL_UNKNOWN",
+                               "This is syzygyd " + version + ", which does not support the call " +
+                                   printable(call->method(), 200) + ": it is older than the client. Upgrade syzygyd.",
+                               {{"version", version}},
+                               std::nullopt}));
     return refusal;
   }
 };
@@ -168,11 +167,10 @@ class Server final : public GrpcServer {
     builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kClientPingEveryMin);
     builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, milliseconds(options_.idle_max));
-    // Every message that comes in would be answered by a ping that measures the line: two wake-ups more for each
-    // renewal. In exchange a stream may be this far ahead of us from the start.
+    // BDP probing sends a ping for every incoming message: two extra wake-ups per renewal. Use a fixed window instead.
     builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kLookaheadBytes);
-    // Less memory for each connection: nobody reads channelz, and answers are not worth compressing.
+    // Saves memory per connection: channelz is unused, and responses are not worth compressing.
     builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
     builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_COMPRESSION, 0);
     if (options_.tls) certificate_ = WatchedCertificate::make(*options_.tls);
@@ -209,7 +207,7 @@ class Server final : public GrpcServer {
       if (auto ok = check(*tls); !ok) return ok;
       if (!certificate_ || !certificate_->put(*tls)) {
         return failure(ErrorCode::kUnavailable, "TLS_FIXED",
-                       "The gRPC port cannot take another certificate here (it needs /proc); restart syzygyd.");
+                       "The gRPC port cannot reload its certificate without /proc. Restart syzygyd.");
       }
     }
     if (context_.bearer.configured() && !token.empty()) context_.bearer.replace(token);
@@ -222,7 +220,7 @@ class Server final : public GrpcServer {
     context_.gate.close();
     server_->GetHealthCheckService()->Shutdown();
     context_.parking.close(shutting_down());
-    // Not Shutdown(drain): that also waits for every idle client to hang up, and for requests that never come whole.
+    // Not Shutdown(drain), which also waits for idle clients to disconnect and for incomplete requests.
     (void)context_.gate.wait_empty(drain);
     server_->Shutdown(std::chrono::system_clock::now());
     server_->Wait();

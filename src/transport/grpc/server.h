@@ -1,8 +1,8 @@
 // server.h - gRPC on one port: Coordinator, Barrier, the standard health service, and reflection.
 //
-// Every request goes to the api::Service; nothing here decides anything. Health follows Engine::health() within half a
-// second and asks for no token; reflection neither. Threads: start() and stop() from one thread, which must not be one
-// of gRPC's; the rest from any. Failure: start() says what could not be had; after it, a peer can never end the server.
+// All requests are forwarded to api::Service. Health follows Engine::health() within half a second. Health and
+// reflection need no token. Call start() and stop() from one thread that is not gRPC's; the rest is thread-safe. Only
+// start() can fail; afterwards, no peer can stop the server.
 #pragma once
 
 #include <cstddef>
@@ -21,13 +21,13 @@ namespace syzygy::transport {
 struct GrpcOptions {
   std::string address = "127.0.0.1:7411";  // host:port; [::1]:7411; port 0: any free one, see GrpcServer::port()
   std::optional<Tls> tls;
-  std::string token;  // bearer tokens that callers must present, one on each line; empty: none is asked for
+  std::string token;                         // accepted bearer tokens, one per line; empty: no authentication
   std::shared_ptr<Connections> connections;  // shared with the other port; null: a limit of its own
   std::size_t fanout_threads = 2;
 
-  // Silence before the first frame, or in a TLS handshake; then the connection is closed.
+  // Time allowed for the TLS handshake or the first frame.
   Duration handshake_timeout{10'000};
-  // A peer that has been silent for that long is asked whether it lives, and must answer within `keepalive_timeout`.
+  // A peer that is idle for this long is pinged, and must reply within `keepalive_timeout`.
   Duration keepalive{60'000};
   Duration keepalive_timeout{20'000};
   Duration idle_max{1'800'000};  // a connection without a call
@@ -36,7 +36,7 @@ struct GrpcOptions {
 struct GrpcStats {
   std::uint64_t calls = 0;    // unary, since the start
   std::uint64_t streams = 0;  // open now
-  std::uint64_t gaps = 0;     // updates that slow readers did not get one by one
+  std::uint64_t gaps = 0;     // updates dropped for slow readers
   std::size_t parked = 0;     // calls and streams that wait now
 };
 
@@ -51,14 +51,13 @@ class GrpcServer {
   [[nodiscard]] virtual std::uint16_t port() const = 0;
   [[nodiscard]] virtual GrpcStats stats() const = 0;
 
-  // From now on (TLS: within two seconds) new connections see this certificate, and calls need one of these tokens.
-  // What is open stays open. Whether there is TLS, or a token, does not change. Errors: TLS_INVALID, and nothing
-  // changed.
+  // Replaces the certificate for new connections (within two seconds) and the tokens for new calls. Open ones are
+  // unaffected. It cannot enable or disable TLS or authentication. Error: TLS_INVALID, and nothing changes.
   virtual Result<void> renew(const std::optional<Tls>& tls, const std::string& token) = 0;
 
-  // Accepts nothing more, is no longer healthy, ends every stream and every waiting call with UNAVAILABLE
-  // SHUTTING_DOWN, lets calls that are being answered finish for at most `drain`, cancels the rest, joins the threads.
-  // The engine must still run, or have been stopped; its callbacks may come until it is, and do nothing then.
+  // Stops accepting, reports unhealthy, ends every stream and waiting call with UNAVAILABLE SHUTTING_DOWN, gives other
+  // calls up to `drain` to finish, cancels the rest and joins the threads. The engine must be running or fully stopped;
+  // its later callbacks are ignored.
   virtual void stop(Duration drain) = 0;
 };
 

@@ -46,7 +46,7 @@ grpc::StatusCode to_grpc(ErrorCode code) {
   return grpc::StatusCode::INTERNAL;
 }
 
-// Cut between characters, and valid UTF-8 whatever came in: Protobuf refuses to parse a string field that is not.
+// Truncates at a character boundary and always returns valid UTF-8, which Protobuf requires of string fields.
 std::string cut(const std::string& text, std::size_t bytes_max) {
   if (!is_utf8(text)) return printable(text, bytes_max / 4);
   if (text.size() <= bytes_max) return text;

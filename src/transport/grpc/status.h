@@ -1,7 +1,7 @@
-// status.h - an Error as gRPC says it: the canonical code, the message, and google.rpc details.
+// status.h - converts an Error to a gRPC status: the canonical code, the message and google.rpc details.
 //
-// ErrorInfo carries domain "syzygy", the stable reason and the metadata; RetryInfo stands where trying again can help.
-// Message and metadata are cut so that the trailers stay below the 8 KiB that clients accept by default. Pure.
+// ErrorInfo carries the domain "syzygy", the stable reason and the metadata. RetryInfo is added if a retry can succeed.
+// Message and metadata are truncated to keep the trailers below the clients' default limit of 8 KiB. Pure.
 #pragma once
 
 #include <grpcpp/support/status.h>

@@ -1,4 +1,4 @@
-// submit.h - a call that is one command for a target: translated, asked, answered. Threads: gRPC's, any.
+// submit.h - handles a unary call that is one command for a target. Thread-safe.
 #pragma once
 
 #include <utility>

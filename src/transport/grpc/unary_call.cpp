@@ -26,7 +26,7 @@ void UnaryCall::answer_on(Fanout& threads, Write write) {
       const Result<void> written = write();
       self->Finish(written ? grpc::Status::OK : to_status(written.error()));
     } catch (const std::exception& e) {
-      self->Finish({grpc::StatusCode::INTERNAL, std::string("The answer could not be written: ") + e.what()});
+      self->Finish({grpc::StatusCode::INTERNAL, std::string("The response could not be written: ") + e.what()});
     }
   });
 }
@@ -42,7 +42,7 @@ void UnaryCall::end(const Error& error) {
 
 void UnaryCall::waits_as(engine::WaitId wait) {
   wait_ = wait;
-  if (ended_) cancel_wait();  // ended before the wait had a name
+  if (ended_) cancel_wait();  // it ended before the wait's ID was known
 }
 
 void UnaryCall::cancel_wait() {
@@ -57,7 +57,7 @@ void UnaryCall::OnCancel() {
 
 void UnaryCall::OnDone() {
   context_.parking.remove(this);
-  claim();  // after an OnCancel() on another thread: whoever lets go of it last comes after that, too
+  claim();  // orders the destruction after an OnCancel() on another thread
   const std::shared_ptr<UnaryCall> last = std::move(self_);
   context_.gate.leave();
 }

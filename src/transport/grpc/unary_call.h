@@ -1,7 +1,7 @@
-// unary_call.h - one call with one answer: the first of answer, cancellation, deadline and shutdown ends it.
+// unary_call.h - a unary call, ended by its response, cancellation, deadline or shutdown, whichever comes first.
 //
-// Lives as long as gRPC or a callback of the engine knows it. A call that ended before its answer came costs nothing
-// more: the answer is dropped where it arrives. What the engine committed for it stays committed. Threads: any.
+// It lives as long as gRPC or an engine callback refers to it. A response that arrives after the call has ended is
+// dropped; anything committed for it stays committed. Thread-safe.
 #pragma once
 
 #include <grpcpp/support/server_callback.h>
@@ -20,19 +20,20 @@ class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public s
  public:
   static std::shared_ptr<UnaryCall> start(Context& context);
 
-  // The server stops, and the caller has been told so: ask the service nothing.
+  // Whether the call was refused because the server is stopping. If so, do not call the service.
   [[nodiscard]] bool refused() const { return refused_; }
 
-  // `write` fills in the response, on a thread of the fan-out, and only if nothing has ended the call yet.
+  // `write` fills in the response on a fan-out thread, unless the call has ended.
   using Write = std::move_only_function<Result<void>()>;
   void reply(Write write);
-  // The same for what reads the store: it may block, and must not hold up those who are told of a commit.
+  // Like reply(), for a `write` that may block on the store. It uses a separate thread, so that it cannot delay
+  // replies.
   void read(Write write);
   void fail(const Error& error);
 
-  // It will wait: found again when the server stops.
+  // Registers a call that will wait, so that shutdown can end it.
   void park() { context_.parking.add(shared_from_this()); }
-  // The engine's wait that will answer it: ended too, if the call ends first.
+  // Sets the engine wait to cancel if the call ends first.
   void waits_as(engine::WaitId wait);
   void end(const Error& error) override;
 
@@ -51,7 +52,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public s
   const bool refused_;
   std::atomic<bool> ended_{false};
   std::atomic<engine::WaitId> wait_{0};
-  std::shared_ptr<UnaryCall> self_;  // gRPC's hold on it, until OnDone()
+  std::shared_ptr<UnaryCall> self_;  // gRPC's reference, until OnDone()
 };
 
 }  // namespace syzygy::transport

@@ -18,12 +18,12 @@
 namespace syzygy::transport {
 namespace {
 
-// What both streams do alike. `Queue` collects updates and gives out messages; it is used under the stream's mutex only
-// for put() and take(), and outside of it for encode(), which may be dear.
+// The common part of both streams. `Queue` collects updates and produces messages. Its put() and take() run under the
+// stream's mutex; encode(), which may be expensive, runs outside it.
 //
-// The order of things: an update is put (engine thread) and a visit of the fan-out is booked, unless one is booked or a
-// write is in flight; the visit, or the end of the write, takes the next one and writes it. Finish() is called exactly
-// once, and never while a write is in flight.
+// An engine thread puts an update and schedules a fan-out task, unless one is scheduled or a write is in flight. That
+// task, or the completion of the write, takes the next item and writes it. Finish() is called exactly once, and never
+// during a write.
 template <class Message, class Queue>
 class Stream final : public grpc::ServerWriteReactor<Message>,
                      public Parked,
@@ -33,7 +33,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     std::shared_ptr<Stream> stream(new Stream(context));
     stream->self_ = stream;
     context.streams.fetch_add(1, std::memory_order_relaxed);
-    (void)context.gate.enter();  // where it is closed, so is the parking, which ends the stream
+    (void)context.gate.enter();  // if it is closed, parking is too, and ends the stream
     context.parking.add(stream);
     return stream;
   }
@@ -49,7 +49,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     context_.fanout.post(shard_, [self = this->shared_from_this()] { self->write_next(); });
   }
 
-  // The subscription that feeds it, or why there is none.
+  // Attaches the subscription, or ends the stream with its error.
   void feed(Result<engine::SubscriptionPtr> subscription) {
     if (!subscription) return end(subscription.error());
     const std::lock_guard lock(mutex_);
@@ -74,7 +74,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     context_.streams.fetch_sub(1, std::memory_order_relaxed);
     std::shared_ptr<Stream> last;
     {
-      // After OnCancel(), which may have run on another thread: whoever lets go of it last sees what that left.
+      // The lock orders the destruction after an OnCancel() on another thread.
       const std::lock_guard lock(mutex_);
       last = std::move(self_);
     }
@@ -110,7 +110,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     this->StartWrite(&message_);
   }
 
-  // The first status wins. Whoever holds `busy_` calls Finish(): if that is a write in flight, its end does.
+  // The first status wins. The holder of `busy_` calls Finish(); during a write, its completion does.
   void finish(grpc::Status status, bool holds_busy = false) {
     engine::SubscriptionPtr subscription;  // ends outside of the lock: its destructor waits for a put() that runs
     {
@@ -130,7 +130,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
   const std::size_t shard_;
   std::mutex mutex_;
   Queue queue_;
-  bool busy_ = false;                   // somebody is writing, is about to, or has finished the stream
+  bool busy_ = false;                   // a write is scheduled or in flight, or the stream has finished
   std::optional<grpc::Status> ending_;  // set: no more updates
   engine::SubscriptionPtr subscription_;
   Message message_;  // of the write in flight
@@ -161,7 +161,7 @@ struct TargetQueue {
   }
 };
 
-// Of each target only the newest state counts.
+// Keeps only the newest state of each target.
 struct SummaryQueue {
   using Item = engine::TargetStatePtr;
   std::map<TargetName, engine::TargetStatePtr> newest;
@@ -204,8 +204,8 @@ grpc::ServerWriteReactor<v1::WatchTargetsResponse>* watch_targets(Context& conte
                                                                   const v1::WatchTargetsRequest& request) {
   say_version(*call);
   const auto stream = Stream<v1::WatchTargetsResponse, SummaryQueue>::start(context);
-  // So that the caller knows from when on it sees everything: there may be nothing to say for hours. gRPC sends it once
-  // this function has returned, and then the subscription stands.
+  // Tells the caller that the watch is active, since the first update may be hours away. gRPC sends it after this
+  // function returns, by which time the subscription exists.
   stream->StartSendInitialMetadata();
   const std::weak_ptr weak = stream;
   stream->feed(

@@ -1,8 +1,8 @@
-// watch.h - the two streams: what happens to one target, and a summary of each target that moves.
+// watch.h - the two streams: the updates of one target, and summaries of all targets that change.
 //
-// What happens while a message is on its way is told with the next one (backlog.h); a reader that is slower still gets
-// the newest state with `gap`. A stream ends its subscription at once when the caller goes away or the server stops.
-// Threads: gRPC's, any.
+// Updates that arrive during a write are merged into the next message (backlog.h); a reader that falls too far behind
+// gets the newest state with `gap`. A stream ends its subscription as soon as the caller disconnects or the server
+// stops. Thread-safe.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>

@@ -1,4 +1,4 @@
-// assets.h - files that are part of the program: embedded by CMake at build (embed.cmake).
+// assets.h - files embedded in the program at build time (embed.cmake).
 #pragma once
 
 #include <string_view>

@@ -21,13 +21,13 @@ constexpr Duration kLinger{2'000};
 constexpr Duration kLingerDraining{200};
 constexpr std::size_t kLingerBytesMax = 16 << 20;
 constexpr std::string_view kDone = "0\r\n\r\n";
-constexpr const char* kRoleField = "Syzygy-Role";  // of whoever asks: the dashboard offers what that one may do
+constexpr const char* kRoleField = "Syzygy-Role";  // the caller's role, which selects the dashboard's actions
 
 Bytes share(std::string bytes) { return std::make_shared<const std::string>(std::move(bytes)); }
 
 Problem shutting_down() {
-  Problem problem = plain_problem(
-      503, "SHUTTING_DOWN", "This daemon is shutting down. Ask again: another one, or its successor, will answer.");
+  Problem problem =
+      plain_problem(503, "SHUTTING_DOWN", "This daemon is shutting down. Try again later, or use another daemon.");
   problem.retry_after = Duration{1'000};
   return problem;
 }
@@ -92,7 +92,7 @@ void Connection::deadline_in(Duration d) { loop_.set_deadline(*this, Clock::now(
 
 void Connection::arm_read() {
   if (closed_ || reading_ || peer_done_) return;
-  // Full of requests that came before their turn: hear no more until one is answered.
+  // The pipelining buffer is full: stop reading until a request is answered.
   if (!reads_requests() && phase_ != Phase::kLingering && phase_ != Phase::kStreaming &&
       input_.size() >= kPipelineBytesMax) {
     return;
@@ -129,8 +129,10 @@ void Connection::on_readable() {
   if (state == TlsSession::State::kPlainHttp || state == TlsSession::State::kFailed) {
     if (!tls_->ready()) up(loop_.common().counters.handshakes_failed);
     if (state == TlsSession::State::kPlainHttp) {
-      tls_.reset();  // it hears nothing but plain HTTP
-      refuse(plain_problem(400, "TLS_REQUIRED", "This port speaks TLS, and plain HTTP came. Use https://."), true);
+      tls_.reset();  // the peer understands only plain HTTP
+      refuse(
+          plain_problem(400, "TLS_REQUIRED", "This port requires TLS, but the request was plain HTTP. Use https://."),
+          true);
       return;
     }
     flush();  // the alert
@@ -142,7 +144,7 @@ void Connection::on_readable() {
   if (!closed_ && state == TlsSession::State::kClosed) hang_up();
 }
 
-// The peer will say no more. An answer that is on its way is still sent; one that waits for something is not.
+// The peer has closed its side. A response in progress is still sent; a waiting request is dropped.
 void Connection::hang_up() {
   peer_done_ = true;
   const bool soon = phase_ == Phase::kWriting || (phase_ == Phase::kAnswering && !active_->parked);
@@ -155,7 +157,7 @@ void Connection::on_bytes(std::string_view bytes) {
     if (lingered_ > kLingerBytesMax) close();
     return;
   }
-  if (phase_ == Phase::kStreaming) return;  // a stream ends with its connection: nothing after it is heard
+  if (phase_ == Phase::kStreaming) return;  // input after a streaming request is ignored
   if (!reads_requests() || in_requests_) {
     input_.append(bytes);
     return;
@@ -193,7 +195,8 @@ std::string_view Connection::read_requests(std::string_view bytes) {
       if (in_flight.load(std::memory_order_relaxed) > kBodyBytesInFlightMax) {
         Problem problem = plain_problem(
             503, "BODIES_LIMIT",
-            fmt::format("Requests with more than {} bytes of body are being received already.", kBodyBytesInFlightMax));
+            fmt::format("The daemon is already receiving more than {} bytes of request bodies. Try again.",
+                        kBodyBytesInFlightMax));
         problem.retry_after = Duration{1'000};
         refuse(problem, true);
         break;
@@ -222,7 +225,7 @@ bool Connection::on_head() {
   http_1_0_ = head.http_1_0;
   keep_alive_ = head.keep_alive;
   if (head.hosts > 1 || (head.hosts == 0 && !head.http_1_0)) {
-    refuse(plain_problem(400, "HOST_MISSING", "A request of HTTP/1.1 names its host exactly once."), true);
+    refuse(plain_problem(400, "HOST_MISSING", "An HTTP/1.1 request must have exactly one Host header."), true);
     return false;
   }
   if (const auto problem = refuse_origin(head.hosts == 0 ? "localhost" : head.host, head.origin, common.guarded,
@@ -252,21 +255,21 @@ bool Connection::on_head() {
     refuse(plain_problem(
                401, head.authorization.empty() ? "TOKEN_MISSING" : "TOKEN_WRONG",
                head.authorization.empty()
-                   ? "This daemon asks for a token. Send it as \"Authorization: Bearer TOKEN\"."
-                   : "The token in the Authorization field is not this daemon's. Send \"Authorization: Bearer TOKEN\" "
-                     "with the configured one."),
+                   ? "This daemon requires a token. Send it as \"Authorization: Bearer TOKEN\"."
+                   : "The token is invalid or has been revoked. Send a valid one as \"Authorization: Bearer TOKEN\"."),
            head.has_body);
     return false;
   }
   if (!head.content_encoding.empty() && head.content_encoding != "identity") {
-    refuse(plain_problem(415, "CONTENT_ENCODING_UNSUPPORTED", "Bodies are read as they are: send no Content-Encoding."),
+    refuse(plain_problem(415, "CONTENT_ENCODING_UNSUPPORTED",
+                         "Content-Encoding is not supported. Send the body uncompressed."),
            head.has_body);
     return false;
   }
-  // A page of another site can send a form or plain text here without asking, but not JSON.
+  // A cross-origin page can send a form or plain text without a preflight request, but not JSON.
   if (matched->route->method == "POST" && !head.content_type.empty() && !is_json(head.content_type)) {
     refuse(plain_problem(415, "CONTENT_TYPE_UNSUPPORTED",
-                         fmt::format("The body must be JSON, and its Content-Type says \"{}\". Send "
+                         fmt::format("The body must be JSON, but its Content-Type is \"{}\". Send "
                                      "\"Content-Type: application/json\".",
                                      printable(head.content_type, 100))),
            head.has_body);
@@ -345,7 +348,7 @@ void Connection::speak() {
 void Connection::write_rest(const Response& response, Operation operation) {
   loop_.common().counters.count(operation, response.status);
   if (response.status != 200 || !response.body || response.body->empty()) {
-    close();  // without the last chunk: whoever asked sees that it is not whole, and asks again
+    close();  // omit the last chunk, so that the client sees a truncated response and retries
     return;
   }
   if (loop_.draining()) keep_alive_ = false;
@@ -405,7 +408,7 @@ void Connection::stream(std::unique_ptr<Stream> stream, engine::SubscriptionPtr 
 }
 
 void Connection::pump() {
-  if (pumping_) return;  // flush() below comes back here: one loop, not one frame for each event
+  if (pumping_) return;  // flush() re-enters here; loop instead of recursing
   pumping_ = true;
   while (!closed_ && phase_ == Phase::kStreaming && out_.empty()) {
     std::vector<Bytes> pieces;
@@ -474,7 +477,7 @@ void Connection::write_response(const Response& response, std::optional<Operatio
   flush();
 }
 
-// False: the socket takes no more now, or the connection is gone.
+// Returns false if the socket would block or the connection is closed.
 bool Connection::send_some(std::string_view bytes, std::size_t& sent) {
   const ssize_t n = ::send(socket_.native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (n < 0) {
@@ -606,7 +609,7 @@ void Connection::drain() {
   if (phase_ == Phase::kIdle) {
     close();
   } else if (reads_requests()) {
-    refuse(shutting_down(), true);  // what has not come whole by now may never do
+    refuse(shutting_down(), true);  // an incomplete request may never complete
   } else if (phase_ == Phase::kLingering) {
     deadline_in(kLingerDraining);
   } else if (phase_ == Phase::kAnswering && active_->parked) {
@@ -614,7 +617,7 @@ void Connection::drain() {
     respond(respond_with(shutting_down()));
     if (give_up) give_up();
   } else if (phase_ == Phase::kStreaming) {
-    // The last chunk says that this is an end, not a broken line.
+    // The last chunk distinguishes a clean end from a broken connection.
     if (!http_1_0_) out_.push_back(share(std::string(kDone)));
     release(false);
     keep_alive_ = false;
@@ -635,11 +638,11 @@ void Connection::on_deadline(TimePoint now) {
     case Phase::kBody:
       refuse(
           plain_problem(408, "REQUEST_TIMEOUT",
-                        fmt::format("The request did not arrive whole within {} ms.",
+                        fmt::format("The request was not received completely within {} ms.",
                                     (phase_ == Phase::kHead ? options.header_timeout : options.body_timeout).count())),
           true);
       return;
-    case Phase::kAnswering:  // the service answers in its own time
+    case Phase::kAnswering:  // no deadline while the service is working
       if (active_->parked) speak();
       return;
     case Phase::kWriting:

@@ -1,11 +1,11 @@
-// connection.h - one connection: bytes to requests, responses to bytes, one request after the other.
+// connection.h - one HTTP connection: parses requests and writes responses, one request at a time.
 //
-//   IDLE ─▶ HEAD ─▶ BODY ─▶ ANSWERING ─▶ WRITING ─▶ IDLE, or ─▶ LINGERING (says no more, hears until the peer is done)
-//                               └─▶ STREAMING (until somebody closes)
+//   IDLE ─▶ HEAD ─▶ BODY ─▶ ANSWERING ─▶ WRITING ─▶ IDLE, or ─▶ LINGERING (discards input until the peer closes)
+//                               └─▶ STREAMING (until either side closes)
 //
-// Belongs to its Loop's thread. While it waits it holds no buffer, no parser and no coroutine: what a parked request
-// costs is this object and what the engine keeps for it. A peer that goes away while its request is parked or streamed
-// frees it at once. Every phase has a deadline, except while the service answers.
+// Owned by its Loop's thread. While it waits it holds no buffer, parser or coroutine, so a parked request costs only
+// this object and the engine's wait. A parked or streaming request is freed as soon as the peer disconnects. Every
+// phase but ANSWERING has a deadline.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
@@ -43,28 +43,28 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
   void note_deadline(TimePoint at) { deadline_ = at; }
 
-  // ---- for whoever answers: REQUIRES answering(request) ----
+  // ---- for handlers: REQUIRES answering(request) ----
   [[nodiscard]] bool answering(std::uint32_t request) const { return !closed_ && active_ && request_ == request; }
   void respond(Response response);
-  // The request now waits for something that may take long. `give_up` is called if nobody wants the answer any more.
-  // `wait` for longer than Options::silence_max: 200 and white space are sent meanwhile, so that no proxy takes the
-  // line for dead. An error that comes after that breaks the answer off.
+  // Marks the request as waiting. `give_up` is called if the response is no longer wanted. If `wait` exceeds
+  // Options::silence_max, status 200 and periodic white space are sent so that proxies keep the connection open; a
+  // later error then truncates the response.
   void park(std::function<void()> give_up, Duration wait = Duration{0});
-  // Answers 200 text/event-stream, then whatever `stream` says. `source` feeds it, and ends with it.
+  // Responds with 200 text/event-stream and the output of `stream`. `source` feeds the stream and ends with it.
   void stream(std::unique_ptr<Stream> stream, engine::SubscriptionPtr source);
   [[nodiscard]] Stream* stream();
-  void pump();  // the stream has something to say
+  void pump();  // call when the stream has new output
 
  private:
   enum class Phase : std::uint8_t { kIdle, kHead, kBody, kAnswering, kWriting, kStreaming, kLingering };
 
-  // Of the request that is being answered.
+  // The request being answered.
   struct Active {
     const Route* route = nullptr;
     bool head = false;
     bool parked = false;
-    bool begun = false;     // the header has left, and white space
-    std::string_view role;  // of who asks; empty: that one may do everything
+    bool begun = false;     // the header and white space have been sent
+    std::string_view role;  // the caller's role; empty: unrestricted
     TimePoint started;
     std::function<void()> give_up;
     std::unique_ptr<Stream> stream;
@@ -85,7 +85,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void flush();
   bool send_some(std::string_view bytes, std::size_t& sent);
   void on_sent();
-  void finish();  // the last answer has left: says goodbye
+  void finish();  // shuts down after the last response
   void release(bool answered);
   void deadline_in(Duration d);
   [[nodiscard]] bool reads_requests() const { return phase_ <= Phase::kBody; }
@@ -114,7 +114,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<TlsSession> tls_;
   std::unique_ptr<Parser> parser_;
   std::unique_ptr<Match> match_;               // of the request whose body is being received
-  std::optional<access::IdentityPtr> sender_;  // of it; nullopt: nobody whom the daemon knows
+  std::optional<access::IdentityPtr> sender_;  // its caller; nullopt: not authenticated
   std::unique_ptr<Active> active_;
 };
 

@@ -1,4 +1,4 @@
-// counters.h - what the HTTP port counts of itself: atomics, read at any time from any thread.
+// counters.h - the HTTP port's counters. They are atomic and may be read from any thread.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
-// exchange.h - what passes between a connection and the handlers: a Request one way, a Response or a Stream the other.
+// exchange.h - the interface between a connection and the handlers: a Request in, a Response or Stream out.
 //
-// A Request belongs to whoever handles it. A Ticket is its way back: small, copyable, good from any thread, and
-// harmless once the connection is gone or has been answered.
+// The handler owns the Request and responds through a Ticket. A Ticket is small, copyable and thread-safe, and does
+// nothing once the connection is closed or the request is answered.
 #pragma once
 
 #include <chrono>
@@ -45,12 +45,12 @@ struct Response {
 Response respond_with(std::string body, std::string_view content_type = kJson);
 Response respond_with(const Problem& problem);
 
-// What a streaming answer says, event by event. One thread.
+// The source of a streaming response. Not thread-safe.
 class Stream {
  public:
   virtual ~Stream() = default;
-  // Appends the next event's bytes; false: there is nothing to say now. Asked only when the one before has left, so
-  // that a slow reader decides how fast a stream goes.
+  // Appends the next event's bytes, or returns false if there is none yet. Called only after the previous event was
+  // sent, so the reader sets the pace.
   virtual bool next(std::vector<Bytes>& pieces) = 0;
 };
 

@@ -47,10 +47,11 @@ Result<Duration> wait_of(const Match& match) {
   if (!text) return Duration{0};
   const auto wait = parse_duration(*text);
   if (!wait) {
-    return std::unexpected(invalid("DURATION_INVALID",
-                                   fmt::format("\"{}\" is no wait. Write 30s, 500ms or 2m (at most {} s are waited).",
-                                               printable(*text), api::kWaitMax.count() / 1'000),
-                                   "wait"));
+    return std::unexpected(
+        invalid("DURATION_INVALID",
+                fmt::format("\"{}\" is not a valid wait. Use a duration such as 30s, 500ms or 2m (capped at {} s).",
+                            printable(*text), api::kWaitMax.count() / 1'000),
+                "wait"));
   }
   return *wait;
 }
@@ -60,8 +61,10 @@ Result<std::uint64_t> number_of(const Match& match, std::string_view key) {
   if (!text || text->empty()) return 0;
   const auto number = parse_number(*text);
   if (!number) {
-    return std::unexpected(invalid(
-        "NUMBER_INVALID", fmt::format("\"{}\" is no whole number for {}.", printable(*text), key), std::string(key)));
+    return std::unexpected(
+        invalid("NUMBER_INVALID",
+                fmt::format("\"{}\" is not a valid value for {}. Use a non-negative integer.", printable(*text), key),
+                std::string(key)));
   }
   return *number;
 }
@@ -72,15 +75,14 @@ Result<std::size_t> page_size_of(const Match& match) {
   return wire::page_size(static_cast<std::uint32_t>(std::min<std::uint64_t>(*number, api::kPageSizeMax)));
 }
 
-// `request` of a message that has none, from the Idempotency-Key field; quotes around it are the draft's, not the
-// key's.
+// Fills in a missing `request` from the Idempotency-Key header. The IETF draft quotes the key; the quotes are removed.
 Result<void> add_request_id(std::string_view key, google::protobuf::Message& message) {
   const auto* field = message.GetDescriptor()->FindFieldByName("request");
   if (key.empty() || field == nullptr || message.GetReflection()->HasField(message, field)) return {};
   if (key.size() >= 2 && key.starts_with('"') && key.ends_with('"')) key = key.substr(1, key.size() - 2);
   if (key.empty() || key.size() > kNameBytesMax || !is_utf8(key)) {
     return std::unexpected(invalid("IDEMPOTENCY_KEY_INVALID",
-                                   fmt::format("An Idempotency-Key has 1 to {} bytes of UTF-8.", kNameBytesMax),
+                                   fmt::format("Idempotency-Key must be 1 to {} bytes of UTF-8.", kNameBytesMax),
                                    "Idempotency-Key"));
   }
   auto* id = static_cast<v1::RequestId*>(message.GetReflection()->MutableMessage(&message, field));
@@ -103,8 +105,12 @@ struct Handlers::Impl {
   void work(const Ticket& ticket, std::function<void()> job) {
     if (queued.fetch_add(1) >= kWorkersQueueMax) {
       queued.fetch_sub(1);
-      Problem problem{503, "WORKERS_BUSY",  fmt::format("{} requests wait for the store already.", kWorkersQueueMax),
-                      {},  Duration{1'000}, {}};
+      Problem problem{503,
+                      "WORKERS_BUSY",
+                      fmt::format("{} requests are already waiting for the store. Try again.", kWorkersQueueMax),
+                      {},
+                      Duration{1'000},
+                      {}};
       ticket.respond(respond_with(problem));
       return;
     }
@@ -114,12 +120,12 @@ struct Handlers::Impl {
     });
   }
 
-  // Body and path as a message. The path wins.
+  // Builds the message from the body and the path. The path takes precedence.
   template <class Message>
   Result<Message> read(const Request& request, void (*name)(Message&, const std::string&)) {
     Message message;
     if (auto ok = wire::from_json(request.body, &message); !ok) return std::unexpected(ok.error());
-    // Not UTF-8: said by name, and not left to the serialiser.
+    // Check here, for a clearer error than the serialiser's.
     if (!is_utf8(request.match.name)) {
       return std::unexpected(invalid("NAME_INVALID", "The name in the path is not UTF-8.", "path"));
     }
@@ -136,7 +142,7 @@ struct Handlers::Impl {
     if (!command) return ticket.respond(answer_error(command.error()));
     service.submit(request.caller, command->target, std::move(command->command),
                    [ticket](Result<engine::TargetAnswer> answer) {
-                     // Made into text on the connection's thread: the engine's has better things to do.
+                     // Serialise on the connection's thread, to keep the engine's thread free.
                      ticket.then([answer = std::move(answer)](Connection& connection) {
                        if (!answer) return connection.respond(answer_error(answer.error()));
                        Answer out;
@@ -205,8 +211,8 @@ struct Handlers::Impl {
                 });
   }
 
-  // Asks on the connection's thread, where it is known whether somebody still wants the answer: a wait whose caller
-  // goes is cancelled, and does not count against the engine's limit until its time is over.
+  // Submits from the connection's thread, which knows whether the caller is still there. If it disconnects, the wait is
+  // cancelled so that it stops counting against the engine's limit.
   template <class Ask>
   void waiting(const Ticket& ticket, Duration wait, Ask ask, bool speaks = false) {
     if (wait == Duration{0}) {
@@ -226,9 +232,8 @@ struct Handlers::Impl {
     if (!request.last_event_id.empty()) {
       const auto last = parse_event_id(request.last_event_id);
       if (!last) {
-        return ticket.respond(answer_error(
-            invalid("EVENT_ID_INVALID", "The Last-Event-ID is none of this daemon's: it has the form EPOCH-REVISION.",
-                    "Last-Event-ID")));
+        return ticket.respond(answer_error(invalid(
+            "EVENT_ID_INVALID", "Last-Event-ID is invalid: it must have the form EPOCH-REVISION.", "Last-Event-ID")));
       }
       seen = *last;
     }
@@ -251,8 +256,8 @@ struct Handlers::Impl {
     });
   }
 
-  // The subscription first: where it is refused, the answer is a problem and no stream. What it says before the stream
-  // is open waits in the mailbox.
+  // Subscribe first, so that a refusal is an error response instead of a stream. Updates that arrive before the stream
+  // opens wait in the mailbox.
   template <class S, class Subscribe>
   void open(Connection& connection, std::unique_ptr<S> stream, const Subscribe& subscribe, const Ticket& ticket) {
     auto subscription = subscribe([ticket](const engine::Update& update) {
@@ -273,7 +278,7 @@ struct Handlers::Impl {
     work(ticket,
          [this, ticket, size = *size, caller = request.caller, prefix = request.match.parameter("prefix").value_or(""),
           after = request.match.parameter("pageToken").value_or("")] {
-           // One more than is shown tells whether there are more.
+           // Fetch one extra to find out whether there is another page.
            auto targets = service.list(caller, prefix, after, size + 1);
            if (!targets) return ticket.respond(answer_error(targets.error()));
            const bool more = targets->size() > size;
@@ -327,12 +332,12 @@ struct Handlers::Impl {
       }
       if (health.resynchronising_targets > 0) {
         fmt::format_to(std::back_inserter(text),
-                       "resynchronising targets: {} (the store went back in time; see their status)\n",
+                       "resynchronising targets: {} (the store was restored or reset; see syzygy status)\n",
                        health.resynchronising_targets);
       }
       return ticket.respond(respond_with(std::move(text), kText));
     }
-    Problem problem{503, "NOT_READY",     health.why.empty() ? "The store does not answer." : health.why,
+    Problem problem{503, "NOT_READY",     health.why.empty() ? "The store is not responding." : health.why,
                     {},  Duration{1'000}, {}};
     if (!health.store.empty()) problem.metadata["store"] = health.store;
     ticket.respond(respond_with(problem));

@@ -1,7 +1,7 @@
-// handlers.h - one function per operation: a request of HTTP to the api::Service, its answer back.
+// handlers.h - one function per HTTP operation, translating between HTTP and api::Service.
 //
-// Nothing is decided here. What may block (pages out of the store, a large body to parse) goes to two workers behind a
-// bounded queue; all else runs where it came. Owned by the server; any thread.
+// Work that may block (reading pages from the store, parsing a large body) goes to two workers through a bounded queue;
+// everything else runs on the calling thread. Owned by the server. Thread-safe.
 #pragma once
 
 #include <memory>

@@ -1,8 +1,7 @@
 // loop.h - one thread, its event loop, its connections, and their deadlines.
 //
-// Everything in a Loop and in its connections belongs to its thread; other threads reach it by its Mailbox only.
-// Letters that arrive together wake the loop once. A Mailbox outlives its loop as long as somebody holds a ticket; what
-// comes after the end is dropped.
+// A Loop and its connections belong to its thread; other threads reach it only through its Mailbox. Messages that
+// arrive together wake the loop once. Tickets keep the Mailbox alive after its loop has ended; it then drops messages.
 #pragma once
 
 #include <array>
@@ -64,7 +63,7 @@ class Loop {
 
   void start();                                                   // the thread
   void adopt(int descriptor, transport::Connections::Slot slot);  // any thread: a connection that was accepted
-  // Any thread. Parked requests and streams end, idle connections close, the others finish what they do.
+  // Thread-safe. Ends parked requests and streams, closes idle connections, and lets the others finish.
   void drain();
   void end();  // any other thread: closes what is left and joins
 
@@ -80,7 +79,7 @@ class Loop {
   // Replaces the connection's one deadline; TimePoint::max(): none.
   void set_deadline(Connection& connection, TimePoint at);
   [[nodiscard]] std::string_view date();  // for the Date field
-  std::array<char, 65'536> scratch;       // what a socket had to say, until the connection has read it
+  std::array<char, 65'536> scratch;       // the read buffer, shared by the connections
 
  private:
   friend class Mailbox;

@@ -56,37 +56,37 @@ class Families {
 std::uint64_t read(const Counters::Number& number) { return number.load(std::memory_order_relaxed); }
 
 void engine_families(Families& out, const engine::Stats& s, const engine::Health& health) {
-  out.gauge("syzygy_ready", "1: the store answers and the engine runs.", health.ready ? 1 : 0);
-  out.gauge("syzygy_frozen_targets", "Targets that an invariant froze.", static_cast<double>(health.frozen_targets));
-  out.gauge("syzygy_resynchronising_targets", "Targets whose store went back in time: nothing is granted for a time.",
+  out.gauge("syzygy_ready", "1 if the store is available and the engine is running.", health.ready ? 1 : 0);
+  out.gauge("syzygy_frozen_targets", "Targets frozen by a failed invariant or an unreadable record.",
+            static_cast<double>(health.frozen_targets));
+  out.gauge("syzygy_resynchronising_targets", "Targets whose elections are paused after a store restore or reset.",
             static_cast<double>(health.resynchronising_targets));
   out.gauge("syzygy_targets_cached", "Targets held in memory.", static_cast<double>(s.targets_cached));
   out.gauge("syzygy_waiters", "Subscriptions and pending waits.", static_cast<double>(s.waiters));
-  out.gauge("syzygy_commands_queued", "Commands that wait for a commit.", static_cast<double>(s.queued));
-  out.counter("syzygy_commands_total", "Commands taken.", s.commands);
+  out.gauge("syzygy_commands_queued", "Commands waiting for a commit.", static_cast<double>(s.queued));
+  out.counter("syzygy_commands_total", "Commands processed.", s.commands);
   out.counter("syzygy_renewals_total", "Leases renewed.", s.renewals);
-  out.counter("syzygy_commits_total", "Commits of the store.", s.commits);
+  out.counter("syzygy_commits_total", "Store commits.", s.commits);
   std::vector<double> bounds;
   for (const std::uint64_t micros : engine::kCommitMicrosBuckets) bounds.push_back(static_cast<double>(micros) / 1e6);
-  out.histogram("syzygy_commit_duration_seconds", "How long a commit of the store took.", bounds,
-                s.commit_micros_histogram, static_cast<double>(s.commit_micros_sum) / 1e6);
+  out.histogram("syzygy_commit_duration_seconds", "Duration of store commits.", bounds, s.commit_micros_histogram,
+                static_cast<double>(s.commit_micros_sum) / 1e6);
   std::vector<double> attempts;
   for (const std::uint64_t bound : engine::kAttemptsBuckets) attempts.push_back(static_cast<double>(bound));
-  out.histogram("syzygy_commit_attempts", "How often a command was tried on its record until its commit succeeded.",
-                attempts, s.attempts_histogram, static_cast<double>(s.attempts_sum));
-  out.counter("syzygy_committed_records_total", "Records written by those commits.", s.committed_records);
-  out.counter("syzygy_commit_conflicts_total", "Records that another daemon had moved first.", s.conflicts);
-  out.counter("syzygy_commits_unknown_total", "Commits whose fate was not known at once.", s.unknown_commits);
-  out.counter("syzygy_store_errors_total", "Errors of the store.", s.store_errors);
+  out.histogram("syzygy_commit_attempts", "Commit attempts needed per command.", attempts, s.attempts_histogram,
+                static_cast<double>(s.attempts_sum));
+  out.counter("syzygy_committed_records_total", "Records written by store commits.", s.committed_records);
+  out.counter("syzygy_commit_conflicts_total", "Record writes that conflicted with another daemon's.", s.conflicts);
+  out.counter("syzygy_commits_unknown_total", "Commits whose outcome was initially unknown.", s.unknown_commits);
+  out.counter("syzygy_store_errors_total", "Store errors.", s.store_errors);
   out.counter("syzygy_events_total", "Events appended to histories.", s.events);
-  out.counter("syzygy_updates_sent_total", "Updates given to watchers.", s.updates_sent);
+  out.counter("syzygy_updates_sent_total", "Updates sent to watchers.", s.updates_sent);
   out.counter("syzygy_rounds_opened_total", "Rounds opened.", s.rounds_opened);
   out.counter("syzygy_rounds_succeeded_total", "Rounds that succeeded.", s.rounds_succeeded);
   out.counter("syzygy_rounds_failed_total", "Rounds that failed.", s.rounds_failed);
   out.counter("syzygy_rounds_indeterminate_total", "Rounds whose outcome is not known.", s.rounds_indeterminate);
   out.counter("syzygy_tokens_granted_total", "Fencing tokens granted.", s.tokens_granted);
-  out.counter("syzygy_appliers_lost_total", "Appliers that fell silent while they were elected or applied.",
-              s.appliers_lost);
+  out.counter("syzygy_appliers_lost_total", "Appliers whose lease expired after their election.", s.appliers_lost);
 }
 
 void http_families(Families& out, const Counters& c) {
@@ -109,18 +109,18 @@ void http_families(Families& out, const Counters& c) {
   std::vector<std::uint64_t> seconds;
   for (const auto& bucket : c.seconds) seconds.push_back(read(bucket));
   out.histogram("syzygy_http_request_duration_seconds",
-                "From a request's last byte to its answer; without waits and streams.", Counters::kSeconds, seconds,
-                static_cast<double>(read(c.seconds_sum_micros)) / 1e6);
-  out.gauge("syzygy_http_connections", "Open connections of the HTTP port.", static_cast<double>(read(c.connections)));
-  out.gauge("syzygy_http_parked_requests", "Requests that wait for something to happen.",
+                "Time from a request's last byte to its response, excluding waits and streams.", Counters::kSeconds,
+                seconds, static_cast<double>(read(c.seconds_sum_micros)) / 1e6);
+  out.gauge("syzygy_http_connections", "Open HTTP connections.", static_cast<double>(read(c.connections)));
+  out.gauge("syzygy_http_parked_requests", "Long-polling requests that are waiting.",
             static_cast<double>(read(c.parked)));
   out.gauge("syzygy_http_streams", "Open event streams.", static_cast<double>(read(c.streams)));
   out.counter("syzygy_http_connections_accepted_total", "Connections accepted.", read(c.accepted));
   out.counter("syzygy_http_connections_refused_total", "Connections refused at the limit.", read(c.refused));
   out.counter("syzygy_http_handshakes_failed_total", "TLS handshakes that failed.", read(c.handshakes_failed));
   out.counter("syzygy_http_stream_events_total", "Events written to streams.", read(c.events));
-  out.counter("syzygy_http_stream_gaps_total", "Times a slow reader lost events, but not the newest state.",
-              read(c.gaps));
+  out.counter("syzygy_http_stream_gaps_total",
+              "Updates dropped for slow HTTP readers, which still receive the newest state.", read(c.gaps));
   out.counter("syzygy_http_slow_readers_total", "Connections closed because their reader made no progress.",
               read(c.slow_readers));
   out.counter("syzygy_http_received_bytes_total", "Bytes received.", read(c.bytes_in));

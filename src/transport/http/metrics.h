@@ -1,5 +1,5 @@
-// metrics.h - /metrics: the engine's statistics, the HTTP port's counters and whatever else is collected, as text for
-// Prometheus. docs/metrics.md names every family; a test holds it to that. Any thread.
+// metrics.h - renders /metrics in Prometheus text format: engine statistics, HTTP counters and other collectables. A
+// test checks that docs/metrics.md lists every family. Thread-safe.
 #pragma once
 
 #include <memory>

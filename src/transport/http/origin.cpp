@@ -50,16 +50,15 @@ std::optional<Problem> refuse_origin(std::string_view host_header, std::string_v
         host && (names_loopback(*host) ||
                  std::ranges::any_of(allowed_hosts, [&](const std::string& allowed) { return same(*host, allowed); }));
     if (!known) {
-      return Problem{
-          421,
-          "HOST_REFUSED",
-          fmt::format("This daemon listens on loopback and asks for no token, so it answers only to localhost, "
-                      "127.0.0.1 and [::1], and the request was sent to \"{}\" (a web page could do that). "
-                      "Call it by one of those names, configure a token, or allow this name.",
-                      printable(host_header, 200)),
-          {{"host", printable(host_header, 200)}},
-          {},
-          {}};
+      return Problem{421,
+                     "HOST_REFUSED",
+                     fmt::format("The host name \"{}\" is not allowed. To prevent DNS rebinding, a loopback daemon "
+                                 "without a token accepts only localhost, 127.0.0.1 and [::1]. Use one of those, "
+                                 "configure a token, or add the name with --allow-host.",
+                                 printable(host_header, 200)),
+                     {{"host", printable(host_header, 200)}},
+                     {},
+                     {}};
     }
   }
   if (!origin.empty()) {

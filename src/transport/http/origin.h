@@ -1,9 +1,9 @@
-// origin.h - whom a browser may speak for.
+// origin.h - protects the daemon from requests made by other web pages.
 //
-// A daemon on loopback without a token trusts whoever can connect. A web page in a browser on the same machine can,
-// too: by a name of its own that it points at 127.0.0.1 (DNS rebinding), or by a request across origins. So there the
-// Host must be a loopback name (or one that the operator allowed), and everywhere an Origin that is sent must be the
-// Host itself. With a token the Host is free: a page that does not know the token gets nowhere. Pure; any thread.
+// A loopback daemon without a token trusts anything that can connect. That includes a web page in a local browser,
+// through DNS rebinding or a cross-origin request. Such a daemon therefore requires a loopback or explicitly allowed
+// Host. Every daemon requires an Origin, if sent, to match the Host. With a token any Host is accepted, because the
+// page does not know the token. Pure and thread-safe.
 #pragma once
 
 #include <optional>
@@ -18,8 +18,7 @@ namespace syzygy::http {
 // The host of a Host header, without brackets and port; nullopt: not a Host.
 std::optional<std::string> host_of(std::string_view header);
 
-// What is wrong with where the request says it was sent, and from; nullopt: nothing. `guarded`: on loopback, without a
-// token.
+// Returns the problem with the request's Host or Origin, if any. `guarded` means on loopback and without a token.
 std::optional<Problem> refuse_origin(std::string_view host_header, std::string_view origin, bool guarded,
                                      std::span<const std::string> allowed_hosts);
 

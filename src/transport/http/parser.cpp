@@ -21,7 +21,8 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
     used = 0;
     if (is_done()) return Progress::kDone;
     if (!got_some() && !passed_over_ && bytes == "\r") return Progress::kMore;
-    if (!got_some() && !passed_over_ && bytes.starts_with("\r\n")) {  // behind the body before; RFC 9112, 2.2
+    // Left over from the previous request; RFC 9112, 2.2.
+    if (!got_some() && !passed_over_ && bytes.starts_with("\r\n")) {
       passed_over_ = true;
       const Progress progress = advance(bytes.substr(2), used);
       used += 2;
@@ -45,7 +46,7 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
       if (is_done() && !error) return Progress::kDone;
     }
     if (!error || error == beast::http::error::need_more) {
-      // The line of a chunk, or trailers, that never end.
+      // Limits an endless chunk header or trailers.
       if (bytes.size() - used <= 2 * kHeaderBytesMax) return Progress::kMore;
       error = beast::http::error::header_limit;
     }
@@ -69,7 +70,7 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   void on_field_impl(beast::http::field name, beast::string_view name_text, beast::string_view value,
                      beast::error_code& error) override {
     using beast::http::field;
-    if (told_) return;  // trailers say nothing that is heard
+    if (told_) return;  // trailers are ignored
     switch (name) {
       case field::host:
         ++head_.hosts;
@@ -118,27 +119,24 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   void explain(const beast::error_code& failure, std::string_view bytes) {
     using Problem = beast::http::error;
     if (!told_ && bytes.starts_with("PRI * HTTP/2.0")) {
-      problem_ = plain_problem(
-          505, "HTTP_VERSION_UNSUPPORTED",
-          "This port speaks HTTP/1.1. gRPC has a port of its own (7411 where nothing else is configured).");
+      problem_ = plain_problem(505, "HTTP_VERSION_UNSUPPORTED",
+                               "This port serves HTTP/1.1. Use the gRPC port (7411 by default) for gRPC.");
     } else if (!told_ && bytes.starts_with("\x16\x03")) {
       problem_ = plain_problem(400, "REQUEST_MALFORMED",
-                               "This port speaks plain HTTP, and a TLS handshake came. Use http://.");
+                               "This port serves plain HTTP, but received a TLS handshake. Use http://.");
     } else if (failure == Problem::bad_version) {
-      problem_ = plain_problem(505, "HTTP_VERSION_UNSUPPORTED",
-                               "The request line names no version of HTTP that is spoken here: "
-                               "HTTP/1.1, HTTP/1.0.");
+      problem_ = plain_problem(505, "HTTP_VERSION_UNSUPPORTED", "Unsupported HTTP version. Use HTTP/1.1 or HTTP/1.0.");
     } else if (unknown_coding_) {
-      problem_ = plain_problem(501, "TRANSFER_CODING_UNKNOWN",
-                               "Transfer-Encoding names something other than chunked, which alone is read here.");
+      problem_ =
+          plain_problem(501, "TRANSFER_CODING_UNKNOWN", "Unsupported Transfer-Encoding. Only chunked is supported.");
     } else if (failure == Problem::header_limit) {
       problem_ =
           plain_problem(431, "HEADER_TOO_LARGE",
-                        fmt::format("The header is larger than {} bytes, the limit here. Send fewer or shorter fields.",
+                        fmt::format("The request header exceeds the limit of {} bytes. Send fewer or shorter fields.",
                                     kHeaderBytesMax));
     } else if (failure == Problem::body_limit) {
       problem_ = plain_problem(413, "BODY_TOO_LARGE",
-                               fmt::format("The body is larger than {} bytes, the limit of one request.", body_max_));
+                               fmt::format("The request body exceeds the limit of {} bytes.", body_max_));
     } else {
       problem_ = plain_problem(400, "REQUEST_MALFORMED",
                                fmt::format("This is not well-formed HTTP/1.1: {}.", failure.message()));

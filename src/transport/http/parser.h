@@ -1,8 +1,7 @@
-// parser.h - HTTP/1.1 requests out of bytes. No socket: bytes in, progress out; Beast's parser is behind it.
+// parser.h - parses HTTP/1.1 requests from bytes, using Beast. It does no I/O.
 //
-// One object reads one request and is thrown away. It keeps only the fields that somebody reads, so that a request
-// waits in little memory. Any bytes are welcome: what is not HTTP becomes kBad with the problem to answer. One thread
-// at a time.
+// Each object parses one request. It keeps only the headers that are used, so that a waiting request needs little
+// memory. It accepts arbitrary bytes: invalid input yields kBad and the problem to respond with. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -40,12 +39,12 @@ class Parser {
   ~Parser();
 
   enum class Progress {
-    kMore,  // give the rest again, with more behind it
-    kHead,  // the header is complete: told once; put the rest to go on, even if there is none
+    kMore,  // pass the unused bytes again, followed by more
+    kHead,  // the header is complete (returned once); call put() again, even with no bytes
     kDone,
     kBad,
   };
-  // Reads from the front of `bytes`; `used` of them need not be given again.
+  // Parses from the start of `bytes`, and sets `used` to the number consumed.
   Progress put(std::string_view bytes, std::size_t& used);
 
   [[nodiscard]] Head& head();

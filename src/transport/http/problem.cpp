@@ -74,7 +74,7 @@ std::string json_escape(std::string_view text) {
       out += static_cast<char>(byte);
     } else if (byte == '\n') {
       out += "\\n";
-    } else if (byte < 0x20 || byte == 0x7F || byte == '<') {  // '<': harmless even where somebody sniffs for HTML
+    } else if (byte < 0x20 || byte == 0x7F || byte == '<') {  // '<' in case a client sniffs for HTML
       fmt::format_to(std::back_inserter(out), "\\u{:04x}", byte);
     } else {
       out += static_cast<char>(byte);

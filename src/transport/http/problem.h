@@ -1,4 +1,4 @@
-// problem.h - an error as HTTP says it: application/problem+json (RFC 9457) with a stable `reason`.
+// problem.h - HTTP errors as application/problem+json (RFC 9457), with a stable `reason`.
 //
 // {"type":"urn:syzygy:error:REASON","title":"Conflict","status":409,"detail":"...","reason":"REASON","metadata":{...}}
 // Pure; any thread.
@@ -24,15 +24,15 @@ struct Problem {
   friend bool operator==(const Problem&, const Problem&) = default;
 };
 
-// One that says nothing beyond its reason and its sentence.
+// A problem with only a status, reason and detail.
 Problem plain_problem(int status, std::string reason, std::string detail);
-// The canonical codes as HTTP's: a refusal that depends on the present state (FAILED_PRECONDITION, ABORTED) is 409.
+// Maps canonical codes to HTTP statuses. State-dependent refusals (FAILED_PRECONDITION, ABORTED) become 409.
 Problem to_problem(const Error& error);
 std::string to_json(const Problem& problem);
 
 std::string_view phrase(int status);  // "Not Found"
 
-// `text` as the inside of a JSON string; what is not UTF-8 becomes U+FFFD.
+// Escapes `text` for use inside a JSON string. Invalid UTF-8 becomes U+FFFD.
 std::string json_escape(std::string_view text);
 
 }  // namespace syzygy::http

@@ -53,7 +53,7 @@ constexpr Route kRoutes[] = {
 };
 static_assert(std::size(kRoutes) == kOperations);
 
-// Whether `path` has the shape of `pattern`; if so, the segment that stands for the parameter, still encoded.
+// If `path` matches `pattern`, returns the parameter's segment, still encoded.
 std::optional<std::string_view> shape(std::string_view pattern, std::string_view path) {
   const std::size_t open = pattern.find('{');
   if (open == std::string_view::npos) {
@@ -87,8 +87,9 @@ std::string camel(std::string_view key) {
 Problem bad_encoding(std::string_view where) {
   return {400,
           "PERCENT_ENCODING_INVALID",
-          fmt::format("The {} holds a \"%\" that two hexadecimal digits do not follow. Write a percent sign as %25.",
-                      where),
+          fmt::format(
+              "The {} contains a \"%\" that is not followed by two hexadecimal digits. Write a percent sign as %25.",
+              where),
           {{"where", std::string(where)}},
           {},
           {}};
@@ -112,8 +113,8 @@ std::optional<Problem> read_query(std::string_view text, Match& match) {
       }
       return Problem{400,
                      "QUERY_UNKNOWN",
-                     fmt::format("{} knows no query parameter \"{}\"{}.", match.route->pattern, printable(*key),
-                                 list.empty() ? ", and takes none" : "; it takes " + list),
+                     fmt::format("{} has no query parameter \"{}\"{}.", match.route->pattern, printable(*key),
+                                 list.empty() ? "; it takes none" : "; it takes " + list),
                      {{"parameter", printable(*key)}},
                      {},
                      {}};
@@ -121,7 +122,7 @@ std::optional<Problem> read_query(std::string_view text, Match& match) {
     if (match.parameter(name)) {
       return Problem{400,
                      "QUERY_TWICE",
-                     fmt::format("The query parameter \"{}\" is given twice. Give it once.", name),
+                     fmt::format("The query parameter \"{}\" appears twice. Remove one.", name),
                      {{"parameter", name}},
                      {},
                      {}};
@@ -141,7 +142,7 @@ std::optional<std::string> Match::parameter(std::string_view key) const {
 }
 
 std::expected<Match, Problem> match(std::string_view method, std::string_view target) {
-  // The absolute form, which a proxy may send: what it names before the path is the Host's affair.
+  // The absolute form, which a proxy may send. Its authority is ignored; the Host header is checked instead.
   for (const std::string_view scheme : {"http://", "https://"}) {
     if (target.starts_with(scheme)) {
       target.remove_prefix(scheme.size());
@@ -183,7 +184,7 @@ std::expected<Match, Problem> match(std::string_view method, std::string_view ta
     return std::unexpected(
         Problem{405,
                 "METHOD_NOT_ALLOWED",
-                fmt::format("{} does not answer {}. Use {}.", printable(path, 200), printable(method), allow),
+                fmt::format("{} does not support {}. Use {}.", printable(path, 200), printable(method), allow),
                 {{"method", printable(method)}},
                 {},
                 allow});
@@ -191,7 +192,7 @@ std::expected<Match, Problem> match(std::string_view method, std::string_view ta
   return std::unexpected(
       Problem{404,
               "ROUTE_UNKNOWN",
-              fmt::format("There is nothing at {}. /openapi.yaml lists every path.", printable(path, 200)),
+              fmt::format("The path {} was not found. /openapi.yaml lists every path.", printable(path, 200)),
               {{"path", printable(path, 200)}},
               {},
               {}});

@@ -1,8 +1,7 @@
-// router.h - which operation a request line names. Pure: the table below is all that this port answers.
+// router.h - maps a request line to an operation. Pure. The route table lists everything that this port serves.
 //
-// A path parameter is one segment, percent-decoded after the split, so that a name may hold "/" as %2F. Decoding is
-// strict: a stray "%" is an error, never a guess. In a query "+" is a space, as browsers write it. A query parameter
-// that the route does not know is refused by name, and so is one given twice. Any thread.
+// A path parameter is one segment, percent-decoded after splitting, so a name may contain "/" as %2F. A stray "%" is an
+// error. In a query, "+" is a space. Unknown and duplicate query parameters are rejected by name. Thread-safe.
 #pragma once
 
 #include <array>

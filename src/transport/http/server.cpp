@@ -48,7 +48,7 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
   const int failed = getaddrinfo(address.host.empty() ? nullptr : address.host.c_str(), port.c_str(), &hints, &found);
   if (failed != 0) {
     return failure(ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
-                   fmt::format("Cannot listen on {}: the host is not known here ({}).", printable(text, 200),
+                   fmt::format("Cannot listen on {}: the host name cannot be resolved ({}).", printable(text, 200),
                                gai_strerror(failed)),
                    {{"address", printable(text, 200)}});
   }
@@ -146,7 +146,7 @@ class ServerImpl final : public Server {
         return std::ranges::none_of(loops_, [](const auto& loop) { return loop->connections() > 0; });
       });
     }
-    // The workers first: what they still answer may find its connection.
+    // Stop the workers first, so that their last responses can still be sent.
     handlers_.stop();
     for (auto& loop : loops_) loop->end();
   }
@@ -188,16 +188,17 @@ class ServerImpl final : public Server {
     return true;
   }
 
-  // As much as can be said without waiting, and without a handshake.
+  // Sends a best-effort refusal, without blocking and without a TLS handshake.
   void refuse(int descriptor) {
     if (common_.tls) return;
-    const std::string body = to_json(
-        {503,
-         "CONNECTIONS_LIMIT",
-         fmt::format("This daemon has {} connections open, as many as it may.", common_.options.connections->max()),
-         {},
-         {},
-         {}});
+    const std::string body =
+        to_json({503,
+                 "CONNECTIONS_LIMIT",
+                 fmt::format("This daemon has reached its limit of {} open connections. Try again later.",
+                             common_.options.connections->max()),
+                 {},
+                 {},
+                 {}});
     const std::string text = fmt::format(
         "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/problem+json\r\nContent-Length: {}\r\n"
         "Retry-After: 1\r\nConnection: close\r\n\r\n{}",

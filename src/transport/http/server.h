@@ -1,8 +1,8 @@
 // server.h - HTTP/1.1: JSON, blocking queries, server-sent events, metrics, health, and the dashboard, on one port.
 //
-// Owns its threads: each runs one event loop, and a connection belongs to one loop for life. Every request goes to the
-// api::Service; nothing here decides anything. Threads: start() and stop() from one thread; port() from any. Failure:
-// start() says what could not be had (the address, the certificate); after it, a peer can never end the server.
+// Owns its threads. Each runs one event loop, and a connection stays with one loop. All requests are forwarded to
+// api::Service. Call start() and stop() from one thread; port() is thread-safe. Only start() can fail (address,
+// certificate); afterwards, no peer can stop the server.
 #pragma once
 
 #include <cstddef>
@@ -26,15 +26,15 @@ namespace syzygy::http {
 struct Tls {
   std::string certificate_chain;  // PEM, the server's own first
   std::string private_key;        // PEM, not encrypted
-  std::string client_ca = {};     // PEM: who signs the certificates of clients; empty: they are not asked for one
+  std::string client_ca = {};     // PEM: the CA for client certificates; empty: none is requested
 };
 
 struct Options {
   std::string address = "127.0.0.1:7410";  // host:port; [::1]:7410; port 0: any free one, see Server::port()
   std::optional<Tls> tls;
-  std::string token;  // bearer tokens that callers must present, one on each line; empty: none is asked for
-  // Beyond localhost, 127.0.0.0/8 and [::1]: what a browser may call a daemon on loopback that asks for no token
-  // (DNS rebinding). Without ports.
+  std::string token;  // accepted bearer tokens, one per line; empty: no authentication
+  // Host names, without ports, that a loopback daemon without a token accepts in addition to localhost, 127.0.0.0/8 and
+  // [::1]. See origin.h.
   std::vector<std::string> allowed_hosts;
   std::shared_ptr<transport::Connections> connections;  // shared with the other port; null: a limit of its own
   std::size_t threads = 2;
@@ -43,12 +43,12 @@ struct Options {
   Duration body_timeout{30'000};    // from there to the end of its body
   Duration idle_timeout{120'000};   // between two requests
   Duration write_timeout{30'000};   // without any progress of a reader
-  Duration silence_max{25'000};     // of a GET that waits: then white space is sent before its JSON, again and again
-  Duration keep_alive{15'000};      // between two comments of an event stream that has nothing to say
+  Duration silence_max{25'000};     // a waiting GET sends white space before its JSON at this interval
+  Duration keep_alive{15'000};      // interval between comments on an idle event stream
 
   // Shown at /metrics beside the server's own and the engine's, e.g. gRPC's counters.
   std::vector<std::shared_ptr<prometheus::Collectable>> collectables;
-  // One line for the log; never holds a secret. Null: silence.
+  // Logs one line, which never contains a secret. Null: no logging.
   std::function<void(const std::string&)> log;
 };
 
@@ -62,8 +62,8 @@ class Server {
 
   [[nodiscard]] virtual std::uint16_t port() const = 0;
 
-  // From now on new connections see this certificate, and requests need one of these tokens. What is open stays open.
-  // Whether there is TLS, or a token, does not change. Errors: TLS_INVALID, and nothing changed. Any thread.
+  // Replaces the certificate for new connections and the tokens for new requests. Open ones are unaffected. It cannot
+  // enable or disable TLS or authentication. Error: TLS_INVALID, and nothing changes. Thread-safe.
   virtual Result<void> renew(const std::optional<Tls>& tls, const std::string& token) = 0;
 
   // Closes the listener, answers every parked request "503 SHUTTING_DOWN, try again" and ends every event stream, lets

@@ -11,7 +11,7 @@ namespace syzygy::http {
 
 namespace {
 
-// At once, so that proxies pass the header on and a browser knows how soon to come back.
+// Sent immediately, so that proxies forward the header and browsers learn the retry delay.
 Bytes greeting() {
   static const Bytes kGreeting = std::make_shared<const std::string>("retry: 2000\n\n");
   return kGreeting;
@@ -78,7 +78,7 @@ bool SummaryStream::next(std::vector<Bytes>& pieces) {
   pending_.erase(pending_.begin());
   v1::WatchTargetsResponse message;
   *message.mutable_target() = wire::to_summary(*state);
-  // No id: there is nothing to resume from, a client that comes back asks for the list again.
+  // No ID, because this stream cannot be resumed; a client that reconnects lists the targets again.
   pieces = {std::make_shared<const std::string>(fmt::format("data: {}\n\n", wire::to_json(message)))};
   return true;
 }

@@ -1,8 +1,8 @@
-// streams.h - what server-sent events say: updates of one target, or summaries of many. One thread, a connection's.
+// streams.h - server-sent events: the updates of one target, or summaries of many. Used on the connection's thread.
 //
-// An event's id is EPOCH-REVISION: a client that comes back with it as Last-Event-ID goes on from there. What happens
-// while one is on its way is told with the next (backlog.h); a reader that is slower still loses the events in between,
-// never the newest state, and is told so (`gap`).
+// An event's ID is EPOCH-REVISION; a client resumes by sending it as Last-Event-ID. Updates that arrive during a write
+// are merged into the next event (backlog.h). A reader that falls too far behind loses events but never the newest
+// state, and gets `gap`.
 #pragma once
 
 #include <map>
@@ -27,7 +27,7 @@ struct Seen {
 // nullopt: not EPOCH-REVISION.
 std::optional<Seen> parse_event_id(std::string_view id);
 
-// Serialises each state once for all who are shown it. Any thread.
+// Serialises each state once for all readers. Thread-safe.
 class StateCache {
  public:
   Response respond(const engine::TargetStatePtr& state);  // a GetTargetResponse

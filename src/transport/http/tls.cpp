@@ -59,7 +59,7 @@ bool trust_clients_of(SSL_CTX* context, const std::string& ca) {
   }
   ERR_clear_error();
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_options(context, SSL_OP_NO_TICKET);  // each connection shows its certificate, and it is looked at
+  SSL_CTX_set_options(context, SSL_OP_NO_TICKET);  // no resumption: verify the certificate on every connection
   SSL_CTX_set_num_tickets(context, 0);             // the same for TLS 1.3
   return found > 0;
 }
@@ -117,11 +117,11 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const Tls& tls) {
   const KeyPtr key(PEM_read_bio_PrivateKey(key_text.get(), nullptr, no_passphrase, nullptr));
   if (!key || SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1) {
     return invalid(
-        "The key file holds no unencrypted private key in PEM form that belongs to the certificate. Check that the two "
-        "files belong together.");
+        "The key file holds no unencrypted private key in PEM form that matches the certificate. Check that the two "
+        "files are a pair.");
   }
   if (!client_ca.empty() && !trust_clients_of(context, client_ca)) {
-    return invalid("The file with the CA of the clients holds no certificate in PEM form.");
+    return invalid("The client CA file contains no certificate in PEM form.");
   }
   return made;
 }

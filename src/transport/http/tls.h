@@ -1,8 +1,7 @@
-// tls.h - the server's side of TLS without a socket: ciphertext in, plaintext out, and back.
+// tls.h - server-side TLS on memory buffers, using OpenSSL.
 //
-// TlsContext holds certificate and key, and is shared by all connections; renew() may come from any thread, and is for
-// those that come after it. TlsSession is one connection's, owned by one thread. OpenSSL is behind it; its buffers are
-// given back while a connection waits.
+// TlsContext holds the certificate and key, and is shared by all connections. renew() is thread-safe and affects only
+// new sessions. A TlsSession belongs to one connection and one thread, and releases its buffers while idle.
 #pragma once
 
 #include <cstddef>
@@ -39,15 +38,14 @@ class TlsSession {
 
   enum class State { kOpen, kClosed, kFailed, kPlainHttp };  // kPlainHttp: the peer does not speak TLS but HTTP
 
-  // Takes what came from the socket and appends what it says to `plain`. What must be sent is then in output().
+  // Decrypts `cipher` and appends the result to `plain`. Bytes to send are then in output().
   State receive(std::string_view cipher, std::string& plain);
   // Encrypts the front of `plain` (at most one record, 16 kB) into output(); returns how much. 0: not now.
   std::size_t send(std::string_view plain);
-  void close();  // says goodbye into output()
+  void close();  // writes the close alert to output()
 
   [[nodiscard]] bool ready() const;  // the handshake is over
-  // The names in the client's certificate, where it showed one (it was verified then): CN, and DNS, URI and e-mail of
-  // the alternative ones.
+  // The names in the verified client certificate, if any: the CN, and the DNS, URI and e-mail alternative names.
   [[nodiscard]] std::vector<std::string> peer_names() const;
   [[nodiscard]] std::string& output();
 

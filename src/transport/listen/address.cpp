@@ -13,7 +13,7 @@ Result<Address> parse_address(std::string_view text) {
   const auto bad = [&] {
     return failure(
         ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
-        fmt::format("\"{}\" is no address to listen on. Write host:port, for example 127.0.0.1:7411 or [::1]:7411.",
+        fmt::format("\"{}\" is not a valid listen address. Use host:port, for example 127.0.0.1:7411 or [::1]:7411.",
                     printable(text, 200)),
         {{"address", printable(text, 200)}});
   };
@@ -30,7 +30,7 @@ Result<Address> parse_address(std::string_view text) {
     in6_addr parsed{};
     if (inet_pton(AF_INET6, std::string(host).c_str(), &parsed) != 1) return bad();
   } else if (host.contains(':')) {
-    return bad();  // an IPv6 address without brackets: where its port begins is a guess
+    return bad();  // without brackets, an IPv6 address's port is ambiguous
   }
   if (host.find_first_of(" \t\r\n/@") != std::string_view::npos || host.contains('\0')) return bad();
   return Address{std::string(host), port};

@@ -1,6 +1,6 @@
 // address.h - where to listen: "127.0.0.1:7411", "[::1]:7411", "localhost:0", ":7411" (every interface).
 //
-// Pure; any thread. Whether the address can be had is found out by the listener.
+// Pure and thread-safe. The listener finds out whether the address is available.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // tls.h - the server's certificate and key, checked before any port opens.
 //
-// A library that meets a bad certificate only in the first handshake would let the daemon start, and refuse everybody.
+// Otherwise a bad certificate would be detected only in the first handshake, after the daemon had started.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +13,15 @@ namespace syzygy::transport {
 struct Tls {
   std::string certificate_chain;  // PEM, the server's own first
   std::string private_key;        // PEM, not encrypted
-  // PEM: who signs the certificates of clients. Those who have one may show it; it must then be good. Empty: nobody is
-  // asked.
+  // PEM: the CA for client certificates. They are optional, but must be valid if presented. Empty: none is requested.
   std::string client_ca = {};
 };
 
-// Errors: kInvalidArgument TLS_INVALID: no certificate, no key, a key that is not the certificate's, or no CA where one
-// is named. Never shows the key.
+// Errors: kInvalidArgument TLS_INVALID for a missing certificate, key or CA, or a key that does not match. Errors never
+// contain the key.
 Result<void> check(const Tls& tls);
 
-// When the first of the chain to end does, in seconds since 1970; 0: it holds no certificate.
+// The earliest expiry in the chain, in Unix time; 0 if it has no certificate.
 std::int64_t ends_at(const Tls& tls);
 
 }  // namespace syzygy::transport
