@@ -32,7 +32,7 @@ std::string encoded(const std::vector<Claimed>& all) {
   return std::move(out).bytes();
 }
 
-// What cannot be read is begun anew: then something may be told twice.
+// An unreadable record is treated as empty, so a notification may be sent twice.
 std::vector<Claimed> decoded(const std::string& bytes) {
   Reader in(bytes);
   std::vector<Claimed> all;
@@ -83,10 +83,10 @@ Result<Claims::Claim> Claims::put(const std::string& id, Duration time, bool set
     change.hint = false;
     const auto done = store_.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
-    // A commit whose fate is unknown is looked at: then the claim stands there, or it does not.
+    // After an unknown commit, the next iteration reloads the record and finds the claim or not.
     if (done->front().outcome == CommitOutcome::kCommitted) return Claim::kMine;
   }
-  return failure(ErrorCode::kUnavailable, "STORE_BUSY", "others write the claims all the time");
+  return failure(ErrorCode::kUnavailable, "STORE_BUSY", "too many concurrent writes to the notification claims");
 }
 
 }  // namespace syzygy::notify

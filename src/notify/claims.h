@@ -1,6 +1,6 @@
-// claims.h - who sends which news, where several daemons on one store all have it: one claims it, for a time.
+// claims.h - decides which of the daemons on a shared store sends a notification: one claims it for a limited time.
 //
-// One record of the store for each receiver, of the newest kClaimsKept ids. REQUIRES: one thread.
+// The store has one record per receiver, with the newest kClaimsKept IDs. Not thread-safe.
 #pragma once
 
 #include <string>
@@ -14,14 +14,14 @@ inline constexpr std::size_t kClaimsKept = 1'000;
 
 class Claims {
  public:
-  // `mine`: random, of this process.
+  // `mine` is this process's random ID.
   Claims(Store& store, std::string key, std::string mine)
       : store_(store), key_(std::move(key)), mine_(std::move(mine)) {}
 
   enum class Claim { kMine, kTheirs, kSent };
-  // kMine: nobody else sends it for `time`; claiming again lengthens that.
+  // kMine: no other daemon sends it for `time`. Claiming again extends the claim.
   Result<Claim> claim(const std::string& id, Duration time);
-  // It was sent, or never will be.
+  // Marks it as sent or abandoned.
   Result<void> settle(const std::string& id);
 
  private:

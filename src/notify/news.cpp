@@ -29,17 +29,28 @@ std::optional<Instant> waits_since(const round::Round& r) {
   return since;
 }
 
-// Another was elected, or nobody is, though a run has begun whose end nobody saw.
+// A run started and never reported its outcome, whether or not a successor has been elected.
 bool lost_its_applier(const round::Round& r) {
   if (!r.last_run || round::is_final(r.state) || r.state == State::kIndeterminate) return false;
   return r.state == State::kRecovering || (r.grant && r.grant->token != r.last_run->token);
+}
+
+// The cause describes the current state, and a notification carries only its first command. Add what that leaves out.
+std::string text_of(Kind kind, const round::Round& r, const api::Cause& cause) {
+  if (kind == Kind::kLost) {
+    return fmt::format("The applier {} stopped without reporting an outcome. {}", r.last_run->party.value, cause.text);
+  }
+  if (kind == Kind::kIndeterminate) {
+    return cause.text + " Resolve it with --as succeeded if the migration completed, and with --as failed otherwise.";
+  }
+  return cause.text;
 }
 
 std::string utc(Instant at) {
   return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(static_cast<std::time_t>(at.ms / 1'000)));
 }
 
-// Slack's own marks begin with these.
+// Escapes Slack's control characters.
 std::string for_slack(std::string_view text) {
   std::string out;
   for (const char c : text) {
@@ -59,15 +70,15 @@ std::string for_slack(std::string_view text) {
 std::string_view headline(Kind kind) {
   switch (kind) {
     case Kind::kWaits:
-      return "waits";
+      return "is waiting";
     case Kind::kLost:
       return "lost its applier";
     case Kind::kFailed:
       return "failed";
     case Kind::kIndeterminate:
-      return "is indeterminate";
+      return "is indeterminate (outcome unknown)";
     case Kind::kApplied:
-      return "applied";
+      return "succeeded";
     case Kind::kGate:
       return "is held by the release gate";
     case Kind::kTest:
@@ -88,7 +99,7 @@ std::vector<News> news_of(const round::Record& record, Duration waits_longer_tha
       news.kind = kind;
       news.target = record.target.value;
       news.round = r.id.value;
-      news.text = cause.text;
+      news.text = text_of(kind, r, cause);
       if (!cause.next.empty()) news.command = cause.next.front().command;
       news.at = at;
       all.push_back(std::move(news));
@@ -113,7 +124,7 @@ News test_news(Instant now) {
   News news;
   news.id = fmt::format("test/{}", now.ms);
   news.target = "syzygyd";
-  news.text = "This is a test of syzygyd's notifications: they arrive here.";
+  news.text = "This is a test notification from syzygyd.";
   news.at = now;
   return news;
 }

@@ -1,5 +1,5 @@
-// news.h - what a target's state is news of. Pure: the same record gives the same news, with the same ids, whichever
-// daemon looks, and however often.
+// news.h - derives notifications from a target's state. Pure: a record always yields the same notifications with the
+// same IDs, on every daemon.
 #pragma once
 
 #include <optional>
@@ -17,17 +17,17 @@ struct News {
   Kind kind = Kind::kTest;
   std::string target;
   std::string round;
-  std::string text;     // the cause, in the words of api/cause.h
-  std::string command;  // what to type; may be empty
-  Instant at;           // since when it is so; of a wait: when it is news
+  std::string text;     // based on the cause (api/cause.h)
+  std::string command;  // the suggested command; may be empty
+  Instant at;           // when the condition began; for a wait, when to send it
 };
 
-// `waits_longer_than`: news of a wait is dated when it has lasted so long, which may be in the future.
+// A wait is dated `waits_longer_than` after it began, which may be in the future.
 std::vector<News> news_of(const round::Record& record, Duration waits_longer_than);
 
 News test_news(Instant now);
 
-// What is sent.
+// The request body and its signature.
 std::string body_of(const News& news, Format format);
 std::string signature_of(std::string_view body, const std::string& secret);  // "sha256=HEX"
 

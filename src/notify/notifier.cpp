@@ -50,8 +50,8 @@ Sent send(const Receiver& to, const News& news, int stop) {
   const int status = reply->status;
   if (status < 300) return {true, false, ""};
   const bool passing = status >= 500 || status == 408 || status == 425 || status == 429;
-  const std::string text = status < 400 ? "it has moved, and redirects are not followed" : error_text(*reply, to.url);
-  return {false, passing, fmt::format("it answers {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
+  const std::string text = status < 400 ? "redirects are not followed; update the URL" : error_text(*reply, to.url);
+  return {false, passing, fmt::format("HTTP {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
           passing ? retry_delay(*reply, system_now()) : Duration{0}};
 }
 
@@ -132,7 +132,7 @@ class Notifier::Line {
       present.insert(news.id);
       if (known.contains(news.id)) continue;
       if (news.kind == Kind::kWaits) {
-        present.erase(news.id);  // it becomes known when it is told
+        present.erase(news.id);  // added when it is queued
         waits_.push_back(std::move(news));
       } else if (news.at >= began_ - kToldAfterStart) {
         put(std::move(news));
@@ -142,7 +142,7 @@ class Notifier::Line {
     if (known.empty()) told_.erase(target);
   }
 
-  // Waits that have lasted long enough by now.
+  // Queues the waits that have lasted long enough.
   void ripen() {
     if (waits_.empty()) return;
     const auto now = store_.now();
@@ -160,7 +160,7 @@ class Notifier::Line {
 
   void put(News news) {
     if (jobs_.size() >= kNewsWaitingMax) {
-      give_up(jobs_.front(), "too many others wait");
+      give_up(jobs_.front(), "the queue is full");
       jobs_.pop_front();
     }
     jobs_.push_back({std::move(news), 0, Steady::now()});
@@ -173,14 +173,14 @@ class Notifier::Line {
     Claims claims(store_, "notify/" + sha256_hex(destination_.address).substr(0, 32), claimant_);
     const auto claim = claims.claim(job.news.id, pause + 3 * kPostTimeout);
     if (!claim) {
-      job.next = Steady::now() + kFirstPause;  // the store is away
+      job.next = Steady::now() + kFirstPause;  // the store is unavailable
       return;
     }
     if (*claim == Claims::Claim::kSent) {
       jobs_.erase(due);
       return;
     }
-    if (*claim == Claims::Claim::kTheirs) {  // looked at again: that daemon may be gone
+    if (*claim == Claims::Claim::kTheirs) {  // check again later: that daemon may have died
       job.next = Steady::now() + kPostTimeout;
       return;
     }
@@ -197,7 +197,7 @@ class Notifier::Line {
     } else {
       give_up(job, sent.why);
     }
-    (void)claims.settle(job.news.id);  // where that fails it is told again by another daemon, or after a restart
+    (void)claims.settle(job.news.id);  // if this fails, it may be sent again
     jobs_.erase(due);
   }
 
@@ -205,7 +205,7 @@ class Notifier::Line {
     if (auto fresh = with_files_read(to_)) {
       destination_ = *std::move(fresh);
     } else if (log_) {
-      log_("the previous values are used: " + fresh.error().message, destination_.shown_as(), "");
+      log_("reload failed, keeping the previous values: " + fresh.error().message, destination_.shown_as(), "");
     }
   }
 
@@ -222,16 +222,16 @@ class Notifier::Line {
   const int stop_;
   Instant began_;
 
-  // Of its thread alone.
-  std::map<std::string, std::set<std::string>> told_;  // ids of what the target's state is news of, and was taken up
-  std::vector<News> waits_;                            // that are not long enough yet
+  // Used only by this receiver's thread.
+  std::map<std::string, std::set<std::string>> told_;  // per target: IDs of current notifications already handled
+  std::vector<News> waits_;                            // waits that are not due yet
   std::deque<Job> jobs_;
-  Receiver destination_ = to_;    // with what its files held last
+  Receiver destination_ = to_;    // with the latest contents of its files
   Steady::time_point resume_at_;  // Retry-After applies to all messages for this receiver
 
   std::mutex mutex_;
   std::condition_variable came_;
-  std::map<std::string, std::pair<std::string, Revision>> seen_;  // epoch and revision: what is older comes late
+  std::map<std::string, std::pair<std::string, Revision>> seen_;  // epoch and revision, to ignore stale updates
   std::map<std::string, engine::TargetStatePtr> newest_;
   bool stopping_ = false;
   std::thread thread_;  // last: it uses the others
@@ -253,7 +253,7 @@ int send_tests(const std::vector<Receiver>& receivers) {
   int code = 0;
   for (const Receiver& receiver : receivers) {
     const Sent sent = send(receiver, test_news(system_now()), -1);
-    fmt::print("{}: {}\n", receiver.shown_as(), sent.taken ? "took the message" : "did not: " + sent.why);
+    fmt::print("{}: {}\n", receiver.shown_as(), sent.taken ? "delivered" : "failed: " + sent.why);
     if (!sent.taken) code = 1;
   }
   return code;

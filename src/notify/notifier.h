@@ -1,9 +1,9 @@
-// notifier.h - sends news to receivers, each from a thread of its own, so that none waits for another, and no round for
-// any.
+// notifier.h - sends notifications. Each receiver has its own thread, so a slow one delays neither other receivers nor
+// any round.
 //
-// see() only remembers the newest state. News is claimed in the store before it is sent (claims.h), tried again for
-// about 20 minutes with growing pauses, and then given up. Of what happened shortly before the start, what nobody has
-// sent is. Threads: any; stop() from one of the daemon's. The store must outlive it.
+// see() only records the newest state. A notification is claimed in the store before it is sent (claims.h), and retried
+// with backoff for about 20 minutes. Unsent notifications from shortly before startup are sent too. Thread-safe; call
+// stop() from a thread of the daemon. The store must outlive it.
 #pragma once
 
 #include <atomic>
@@ -20,8 +20,8 @@
 namespace syzygy::notify {
 
 inline constexpr Duration kPostTimeout{10'000};
-inline constexpr std::size_t kNewsWaitingMax = 1'000;  // for one receiver; beyond: the oldest is given up
-inline constexpr Duration kToldAfterStart{600'000};    // what is older than that at the start is no news
+inline constexpr std::size_t kNewsWaitingMax = 1'000;  // per receiver; beyond it the oldest is dropped
+inline constexpr Duration kToldAfterStart{600'000};    // older notifications are not sent at startup
 
 class Notifier {
  public:
@@ -43,7 +43,7 @@ class Notifier {
   std::vector<std::unique_ptr<Line>> lines_;
 };
 
-// One message to each, now. Prints what came of it; the exit code is 0, or 1 where one did not take it.
+// Sends a test message to each receiver and prints the results. Returns 0, or 1 if any delivery failed.
 int send_tests(const std::vector<Receiver>& receivers);
 
 }  // namespace syzygy::notify

@@ -34,8 +34,8 @@ std::unexpected<Error> not_sent(std::string why) {
   return failure(ErrorCode::kUnavailable, "POST_FAILED", std::move(why));
 }
 
-// getaddrinfo() cannot be interrupted, and takes half a minute where no name server answers: it is left behind then.
-// (Asio's resolver would be waited for.)
+// getaddrinfo() cannot be interrupted and takes half a minute if no name server responds, so it runs in a detached
+// thread. Asio's resolver would block until it returns.
 struct Lookup {
   Lookup() = default;
   ~Lookup() {
@@ -62,7 +62,7 @@ std::shared_ptr<Lookup> look_up(const Url& url) {
   return lookup;
 }
 
-// A descriptor of somebody else, to be waited for.
+// Waits on a descriptor without owning it.
 class Watched {
  public:
   Watched(asio::io_context& io, int descriptor) : descriptor_(io, descriptor) {}
@@ -79,17 +79,17 @@ class Watched {
   asio::posix::stream_descriptor descriptor_;
 };
 
-// `late`: what its end means, should it come now.
+// `late` is set to the error to report if the timeout expires in the current phase.
 asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket, const Url& url, const char*& late) {
-  late = "its host's name is not found in time";
+  late = "timed out resolving the host name";
   const auto lookup = look_up(url);
   Watched answer(io, lookup->done);
   co_await answer.readable(kTold);
-  std::uint64_t came = 0;  // what was written before it may be read now
+  std::uint64_t came = 0;  // reading it makes the thread's results visible
   if (::read(lookup->done, &came, sizeof came) != sizeof came) co_return not_sent(late);
-  late = "it did not answer in time";
+  late = "timed out waiting for a response";
   if (lookup->error != 0) {
-    co_return not_sent(std::string("its host is not known here: ") + ::gai_strerror(lookup->error));
+    co_return not_sent(std::string("cannot resolve the host name: ") + ::gai_strerror(lookup->error));
   }
   std::vector<tcp::endpoint> places;
   for (const addrinfo* one = lookup->found; one != nullptr; one = one->ai_next) {
@@ -103,7 +103,7 @@ asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket,
 }
 
 asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, const Url& url) {
-  // Names and addresses are told apart.
+  // IP addresses and host names are verified differently.
   X509_VERIFY_PARAM* expected = ::SSL_get0_param(stream.native_handle());
   if (::X509_VERIFY_PARAM_set1_ip_asc(expected, url.host.c_str()) != 1) {
     ::X509_VERIFY_PARAM_set1_host(expected, url.host.data(), url.host.size());
@@ -112,16 +112,16 @@ asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, co
   const auto [trouble] = co_await stream.async_handshake(asio::ssl::stream_base::client, kTold);
   if (!trouble) co_return Result<void>();
   const long verdict = ::SSL_get_verify_result(stream.native_handle());
-  if (verdict == X509_V_OK) co_return not_sent("TLS fails: " + trouble.message());
-  co_return not_sent(std::string("its certificate is not accepted: ") + ::X509_verify_cert_error_string(verdict));
+  if (verdict == X509_V_OK) co_return not_sent("TLS handshake failed: " + trouble.message());
+  co_return not_sent(std::string("certificate verification failed: ") + ::X509_verify_cert_error_string(verdict));
 }
 
 std::unexpected<Error> no_reply(const Trouble& trouble) {
   if (trouble == http::error::end_of_stream || trouble == asio::ssl::error::stream_truncated) {
-    return not_sent("it hung up without an answer");
+    return not_sent("the connection was closed without a response");
   }
   const bool of_http = trouble.category() == http::make_error_code(http::error::bad_version).category();
-  return not_sent(of_http ? "what it answers is not HTTP" : trouble.message());
+  return not_sent(of_http ? "the response is not HTTP" : trouble.message());
 }
 
 // Fills `reply` as it arrives, so that the status is known even if the body never comes.
@@ -164,7 +164,7 @@ asio::awaitable<Result<void>> connect_through(asio::io_context& io, tcp::socket&
                     url.host.contains(':') ? "[" + url.host + "]" : url.host, url.port, proxy_headers(proxy));
     Reply reply;
     ok = co_await ask(socket, request, reply);
-    if (ok && reply.status >= 300) ok = not_sent(fmt::format("the proxy answers {} to CONNECT", reply.status));
+    if (ok && reply.status >= 300) ok = not_sent(fmt::format("the proxy returned {} for CONNECT", reply.status));
   }
   co_return ok;
 }
@@ -205,7 +205,7 @@ Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::strin
   asio::cancellation_signal cancel;
   std::string cut_short;
   const char* late = "";
-  const char* stops = "the daemon stops";
+  const char* stops = "the daemon is shutting down";
   const auto end = [&](const char*& why) {
     return [&](const Trouble& trouble) {
       if (trouble || !cut_short.empty()) return;

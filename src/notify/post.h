@@ -1,7 +1,7 @@
-// post.h - one HTTP/1.1 POST, from the calling thread: connects, sends, reads the reply, hangs up.
+// post.h - sends one HTTP/1.1 POST from the calling thread, on its own connection.
 //
-// Certificates are verified, also through a proxy; redirects are an answer as any other; interim replies (1xx) are
-// skipped. REQUIRES: SIGPIPE is ignored.
+// Certificates are verified, also through a proxy. Redirects are not followed, and interim replies (1xx) are skipped.
+// REQUIRES: SIGPIPE is ignored.
 #pragma once
 
 #include <optional>
@@ -15,8 +15,8 @@
 
 namespace syzygy::notify {
 
-// `stop`: a descriptor that becomes readable when it must end early; -1: none. Errors: kUnavailable POST_FAILED; the
-// message names neither path nor body.
+// The request is cancelled when the descriptor `stop` becomes readable; -1: none. Errors: kUnavailable POST_FAILED; the
+// message contains neither the path nor the body.
 Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::string_view body,
                    std::string_view more_headers, const std::string& ca, Duration timeout, int stop);
 

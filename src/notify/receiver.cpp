@@ -73,27 +73,27 @@ Result<Url> read_url(std::string_view text) {
     return no_url("must begin with https:// or http://");
   }
   if (std::ranges::any_of(text, [](char c) { return c <= ' ' || c >= '\x7f'; })) {
-    return no_url("holds a blank, or what must be written as %XX");
+    return no_url("contains a space or another character that must be percent-encoded");
   }
   text = text.substr(0, text.find('#'));
   std::string_view place = text.substr(0, text.find_first_of("/?"));
   url.target = text.substr(place.size());
   if (!url.target.starts_with('/')) url.target.insert(0, "/");
-  if (place.contains('@')) return no_url("holds a user's name; a secret goes into secret_file, or the path");
+  if (place.contains('@')) return no_url("contains a user name; put secrets in secret_file or in the path");
   std::string_view port;
   if (place.starts_with('[')) {
     const auto end = place.find(']');
-    if (end == std::string_view::npos) return no_url("lacks the ] of its host");
+    if (end == std::string_view::npos) return no_url("has no ] after its IPv6 address");
     url.host = place.substr(1, end - 1);
     port = place.substr(end + 1);
   } else {
     url.host = place.substr(0, place.find(':'));
     port = place.substr(url.host.size());
   }
-  if (url.host.empty()) return no_url("names no host");
+  if (url.host.empty()) return no_url("has no host");
   if (!port.empty() && (port.size() < 2 || port.size() > 6 || port[0] != ':' ||
                         port.find_first_not_of("0123456789", 1) != std::string_view::npos)) {
-    return no_url("has no number behind the host's colon");
+    return no_url("has an invalid port");
   }
   url.port = port.empty() ? (url.tls ? "443" : "80") : std::string(port.substr(1));
   return url;

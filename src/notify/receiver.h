@@ -1,6 +1,6 @@
-// receiver.h - a [[notify]] of the daemon's configuration: where news goes, and which. Plain values.
+// receiver.h - one [[notify]] table of the configuration: where to send notifications, and which ones. Plain values.
 //
-// A URL may itself be a secret (Slack's are): what is shown is shown_as().
+// A URL may be a secret, as Slack's are, so display only shown_as().
 #pragma once
 
 #include <array>
@@ -31,7 +31,8 @@ struct Url {
   friend bool operator==(const Url&, const Url&) = default;
 };
 
-// http and https, without a user in it. The error's message is the rest of a sentence, and never holds the address.
+// Accepts http and https URLs without a user name. An error's message is the end of a sentence, and never contains the
+// URL.
 Result<Url> read_url(std::string_view text);
 
 struct Receiver {
@@ -41,7 +42,7 @@ struct Receiver {
   std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost, Kind::kFailed, Kind::kIndeterminate, Kind::kGate};
   std::vector<std::string> targets = {"*"};
   Duration waits_longer_than{900'000};
-  std::string secret;  // of the signature; empty: none
+  std::string secret;  // the signing key; empty: do not sign
   std::string ca;      // PEM; empty: the system's
   // Where `address`, `secret` and `ca` come from; empty: not from a file.
   std::string url_file;
@@ -52,7 +53,7 @@ struct Receiver {
   [[nodiscard]] bool wants(Kind kind, std::string_view target) const;
 };
 
-// `receiver` with what its files hold now. The error begins with the key, and never quotes a file's content.
+// Returns `receiver` with its files' current contents. An error starts with the key and never quotes a file.
 Result<Receiver> with_files_read(Receiver receiver);
 
 }  // namespace syzygy::notify

@@ -1,4 +1,4 @@
-// reply.h - what a receiver answered, and what of it is used. Pure.
+// reply.h - a receiver's HTTP response and its interpretation. Pure.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ inline constexpr Duration kRetryAfterMax{3'600'000};  // a longer Retry-After is
 struct Reply {
   int status = 0;
   std::string retry_after;  // the header's value
-  std::string body;         // its beginning, and only of a failure
+  std::string body;         // the first bytes, and only for a failure
 };
 
 // From seconds or an HTTP date; zero if the header is missing or invalid.

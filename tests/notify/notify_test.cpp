@@ -63,7 +63,17 @@ TEST(News, ALostApplierIsNewsOnceForEachRun) {
   r.state = round::State::kElected;  // another was elected in the same moment
   r.grant = round::Grant{};
   r.grant->token = Token{8};
-  EXPECT_EQ(ids_of(record), std::vector<std::string>{"lost/r1/7"});
+  ASSERT_EQ(ids_of(record), std::vector<std::string>{"lost/r1/7"});
+  r.grant->party = PartyName{"us"};
+  const std::string text = news_of(record, Duration{0}).front().text;
+  EXPECT_TRUE(text.starts_with("The applier eu ")) << text;
+}
+
+TEST(News, AnIndeterminateRoundOffersBothOutcomes) {
+  const auto news = news_of(record_with(round::State::kIndeterminate), Duration{0});
+  ASSERT_EQ(news.size(), 1U);
+  EXPECT_NE(news[0].text.find("--as succeeded"), std::string::npos) << news[0].text;
+  EXPECT_NE(news[0].text.find("--as failed"), std::string::npos) << news[0].text;
 }
 
 TEST(News, SlackReadsNoMarksOfOthers) {
