@@ -9,13 +9,13 @@ namespace {
 
 constexpr const char* kAuditKey = "audit";
 constexpr std::uint64_t kAuditVersion = 1;
-constexpr std::string_view kGlass = "break-glass";  // every join tells again of the last run without a daemon
+constexpr std::string_view kGlass = "break-glass";  // every join reports the last such run again
 constexpr std::size_t kAuditWaitingMax = 1'000;
 constexpr std::size_t kAuditPage = 500;
 constexpr int kAuditTries = 20;  // others append, too
 
 std::unexpected<Error> not_recorded(Error why) {
-  why.message = "Nothing was done, since it could not be written into the audit log: " + why.message;
+  why.message = "The action was not performed, because the audit log could not be written: " + why.message;
   return std::unexpected(std::move(why));
 }
 
@@ -35,7 +35,7 @@ void AuditLog::stop() {
 void AuditLog::record(access::Deed deed, Recorded done) {
   {
     const std::lock_guard lock(mutex_);
-    // What nobody waits for leaves room for what somebody does.
+    // Entries without a waiting caller may use only half of the queue.
     if (!stopping_ && waiting_.size() < (done ? kAuditWaitingMax : kAuditWaitingMax / 2)) {
       waiting_.emplace_back(std::move(deed), std::move(done));
       came_.notify_all();
@@ -45,7 +45,7 @@ void AuditLog::record(access::Deed deed, Recorded done) {
   if (!done) return;
   done(not_recorded({ErrorCode::kUnavailable,
                      "AUDIT_UNAVAILABLE",
-                     "the daemon stops, or too many entries wait already.",
+                     "the daemon is shutting down, or its queue is full. Try again.",
                      {},
                      Duration{1'000}}));
 }
@@ -81,7 +81,7 @@ Result<AuditLog::Head> AuditLog::head_of(const std::optional<Loaded>& loaded) {
   const bool known = in.number() == kAuditVersion;
   Head head{loaded->version, in.number(), in.string()};
   if (known && in.ok() && in.at_end()) return head;
-  return failure(ErrorCode::kDataLoss, "AUDIT_DAMAGED", "The audit log is damaged, or of a newer syzygyd.");
+  return failure(ErrorCode::kDataLoss, "AUDIT_DAMAGED", "The audit log is damaged, or was written by a newer syzygyd.");
 }
 
 Result<void> AuditLog::look_for_glass(const Head& head) {
@@ -98,7 +98,7 @@ Result<void> AuditLog::look_for_glass(const Head& head) {
   return {};
 }
 
-// The sequences, in order; 0: it stood there already.
+// Returns the entries' sequence numbers in order; 0 for one that was already in the log.
 Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
   const bool glass = std::ranges::any_of(batch, [](const Asked& asked) { return asked.first.what == kGlass; });
   for (int i = 0; i < kAuditTries; ++i) {
@@ -141,12 +141,12 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     if (!done) return std::unexpected(done.error());
     if (done->front().outcome == CommitOutcome::kCommitted) return sequences;
     if (done->front().outcome == CommitOutcome::kConflict) continue;
-    // Nobody knows: it is there if the log names our hash, or goes on from it.
+    // The outcome is unknown: the commit succeeded if the log contains our last entry.
     const auto rows = store_.history(kAuditKey, next.last - 1, 1);
     if (!rows) return std::unexpected(rows.error());
     if (!rows->empty() && rows->front().bytes == change.history.back().bytes) return sequences;
   }
-  return failure(ErrorCode::kUnavailable, "STORE_BUSY", "others write there all the time.");
+  return failure(ErrorCode::kUnavailable, "STORE_BUSY", "too many concurrent writes. Try again.");
 }
 
 Result<api::Auditor::Deeds> AuditLog::read(std::uint64_t after, std::size_t limit) {
@@ -158,9 +158,9 @@ Result<api::Auditor::Deeds> AuditLog::read(std::uint64_t after, std::size_t limi
   const auto rows = store_.history(kAuditKey, after, limit);
   if (!rows) return std::unexpected(rows.error());
   for (const HistoryRow& row : *rows) {
-    if (row.revision > head->last) break;  // it came after what is named as the newest
+    if (row.revision > head->last) break;  // appended after the head was read
     auto deed = access::decode_deed(row.bytes);
-    if (!deed || deed->sequence != row.revision) {  // whoever checks the chain finds that it does not fit
+    if (!deed || deed->sequence != row.revision) {  // verification of the chain will fail here
       deed = access::Deed{};
       deed->sequence = row.revision;
       deed->what = "damaged";

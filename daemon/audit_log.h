@@ -1,7 +1,7 @@
-// audit_log.h - the audit log in the daemon's store: one record whose history is the chain (access/deed.h).
+// audit_log.h - the audit log in the daemon's store: one record whose history rows form the hash chain (src/access).
 //
-// Several daemons on one store append to the same chain, by compare and swap. Owns one thread, which writes what waits
-// together. Threads: any; stop() from one that is none of its callbacks'. The store must outlive it.
+// Daemons that share a store append to the same chain by compare-and-swap. Owns one thread, which writes queued entries
+// in batches. Thread-safe, but do not call stop() from a callback. The store must outlive it.
 #pragma once
 
 #include <condition_variable>
@@ -25,7 +25,7 @@ class AuditLog final : public api::Auditor {
 
   void record(access::Deed deed, Recorded done) override;
   Result<Deeds> read(std::uint64_t after, std::size_t limit) override;
-  void stop();  // writes what waits; what comes later is refused
+  void stop();  // writes the queued entries and rejects later ones
 
  private:
   using Asked = std::pair<access::Deed, Recorded>;
@@ -41,7 +41,7 @@ class AuditLog final : public api::Auditor {
   Result<void> look_for_glass(const Head& head);
 
   Store& store_;
-  std::set<std::string> glass_;  // break-glass runs that stand in the log, up to looked_to_
+  std::set<std::string> glass_;  // break-glass runs already in the log, up to looked_to_
   std::uint64_t looked_to_ = 0;
   std::mutex mutex_;
   std::condition_variable came_;

@@ -1,4 +1,4 @@
-// build.h - which program this is.
+// build.h - the program's version and build information.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 namespace syzygy::daemon {
 
 std::string version();     // "0.1.0"
-std::string commit();      // of the sources, abbreviated; "unknown" outside of a checkout
+std::string commit();      // abbreviated; "unknown" outside a checkout
 std::string build_text();  // for --version: version, commit, compiler, libraries
 
 }  // namespace syzygy::daemon

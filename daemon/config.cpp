@@ -30,7 +30,7 @@ std::unexpected<Error> bad(std::string message) {
   return failure(ErrorCode::kInvalidArgument, "CONFIG_INVALID", std::move(message));
 }
 
-// "500ms", "15s", "2m", "1h". A number without a unit would be a guess.
+// Parses "500ms", "15s", "2m" or "1h". The unit is required.
 Result<Duration> read_duration(std::string_view text) {
   std::int64_t count = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
@@ -53,10 +53,10 @@ Result<std::size_t> read_count(std::string_view text, std::size_t min, std::size
   return count;
 }
 
-// One thing that can be set: by --name, by SYZYGY_NAME, or as `name = ...` in the file.
+// A setting, given as --name, as SYZYGY_NAME, or as `name = ...` in the file.
 struct Setting {
   std::string name;
-  std::string value;  // what --help calls it; empty: a switch
+  std::string value;  // the placeholder in --help; empty for a switch
   std::string help;
   std::string group;
   std::function<Result<void>(Config&, std::string_view)> set;
@@ -135,7 +135,7 @@ std::vector<Setting> settings() {
        listen,
        [](Config& config, std::string_view value) -> Result<void> {
          if (value.empty() || value.find_first_of(" /:@") != std::string_view::npos) {
-           return bad("it must be a host's name without port");
+           return bad("it must be a host name without a port");
          }
          config.allowed_hosts.emplace_back(value);
          return {};
@@ -143,12 +143,11 @@ std::vector<Setting> settings() {
        true},
       {"store", "KIND:WHERE",
        "where the state is stored: " + kinds_of_store() +
-           " [sqlite:/var/lib/syzygy, or below $XDG_STATE_HOME where that cannot be written]",
+           " [sqlite:/var/lib/syzygy, or under $XDG_STATE_HOME if that is not writable]",
        state, text(&Config::store)},
       {"replay-dir", "DIR",
-       "where to write a replay file if an invariant is violated [replay below the directory of sqlite:/DIR or of the "
-       "default "
-       "store]",
+       "where to write a replay file if an invariant is violated [DIR/replay for sqlite:/DIR, otherwise under the "
+       "default store's directory]",
        state, text(&Config::replay_directory)},
       {"poll", "DURATION", "how often to check a shared store for changes whose notification was missed [2s]", state,
        duration([](Config& c) -> Duration& { return c.poll; }, Duration{100})},
@@ -208,10 +207,10 @@ constexpr const char* kFooter = R"(Examples:
   SYZYGY_LEASE=30s syzygyd --config /etc/syzygy/syzygyd.toml
 
 Every flag is also an environment variable (--tls-cert: SYZYGY_TLS_CERT) and a key of the file (tls-cert = "server.pem").
-A flag wins over the environment, the environment over the file.
+Flags override the environment, which overrides the file.
 
-Exit codes: 0 stopped as asked, 2 usage or configuration, 65 the store's file is damaged or of a newer version,
-69 a port or the state directory is unavailable, 128+n a second signal n forced the end.)";
+Exit codes: 0 clean shutdown, 2 usage or configuration error, 65 the store is damaged or from a newer version,
+69 a port or the state directory is unavailable, 128+n a second signal n forced an immediate exit.)";
 
 std::string variable_of(const std::string& name) {
   std::string variable = "SYZYGY_";
@@ -233,12 +232,13 @@ Result<std::string> read_file(const std::string& path, std::string_view what) {
   in.read(content.data(), static_cast<std::streamsize>(content.size()));
   content.resize(static_cast<std::size_t>(in.gcount()));
   if (content.size() > kFileBytesMax) {
-    return bad(fmt::format("The {} {} is larger than 1 MiB: it cannot be the right file.", what, printable(path, 200)));
+    return bad(
+        fmt::format("The {} {} is larger than 1 MiB. Check that the path is correct.", what, printable(path, 200)));
   }
   return content;
 }
 
-// One [[notify]]; the error is the rest of a sentence that begins with where it stands.
+// Reads one [[notify]] table. The caller prefixes an error with the file and line.
 Result<notify::Receiver> read_receiver(const toml::table& table) {
   notify::Receiver receiver;
   const auto list = [](const toml::node& node) {
@@ -264,7 +264,7 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
       for (const std::string& kind : texts) {
         const auto found = std::ranges::find(notify::kKinds, kind);
         if (found == notify::kKinds.end() || kind == "test") {
-          return bad("kinds knows waits, lost, failed, indeterminate, applied and gate, and not \"" + printable(kind) +
+          return bad("kinds must be waits, lost, failed, indeterminate, applied or gate, not \"" + printable(kind) +
                      "\"");
         }
         receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));
@@ -287,9 +287,10 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
       if (text.empty()) return bad(name + " must not be empty");
       (name == "url_file" ? receiver.url_file : name == "ca_file" ? receiver.ca_file : receiver.secret_file) = text;
     } else {
-      return bad(printable(name) +
-                 " is not known; there are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
-                 "ca_file");
+      return bad(
+          printable(name) +
+          " is not a valid key; the keys are url, url_file, format, kinds, targets, waits_longer_than, secret_file and "
+          "ca_file");
     }
   }
   if (receiver.address.empty() && receiver.url_file.empty()) return bad("url is missing; set url or url_file");
@@ -297,7 +298,7 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
   return notify::with_files_read(std::move(receiver));
 }
 
-// The file's values as texts, by name. Errors name the file, and the line where there is one.
+// Returns the file's values as strings, by name. Errors name the file and, if known, the line.
 Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::string& path,
                                                                   const std::vector<Setting>& known,
                                                                   std::vector<notify::Receiver>& receivers) {
@@ -327,14 +328,12 @@ Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::str
         }
         receivers.push_back(*receiver);
       }
-      if (tables == nullptr) return bad(where + " is a list of tables: write [[notify]], and its keys below.");
+      if (tables == nullptr) return bad(where + " must be an array of tables. Write [[notify]], followed by its keys.");
       continue;
     }
     const auto setting = std::ranges::find(known, name, &Setting::name);
     if (setting == known.end())
-      return bad(where +
-                 " is not a key of this file; syzygyd --help lists the flags, and each "
-                 "is a key without its dashes.");
+      return bad(where + " is not a valid key. The keys are the flags in syzygyd --help, without the leading dashes.");
     std::vector<std::string>& texts = values[name];
     const auto add = [&](const toml::node& item) -> bool {
       if (const auto* string = item.as_string()) {
@@ -377,8 +376,8 @@ Result<std::string> default_directory(const Environment& environment) {
   if (const char* state = set("XDG_STATE_HOME")) return fmt::format("{}/syzygy", state);
   if (const char* home = set("HOME")) return fmt::format("{}/.local/state/syzygy", home);
   return bad(
-      "There is no directory for the state: /var/lib/syzygy cannot be written, and neither XDG_STATE_HOME nor HOME "
-      "is set. Say which: --store sqlite:/DIR.");
+      "Cannot choose a state directory: /var/lib/syzygy is not writable, and neither XDG_STATE_HOME nor HOME "
+      "is set. Specify one with --store sqlite:/DIR.");
 }
 
 Result<void> check_listening(const Config& config) {
@@ -391,11 +390,10 @@ Result<void> check_listening(const Config& config) {
     std::string lacks;
     if (!config.tls) lacks = "TLS (--tls-cert, --tls-key)";
     if (config.token.empty()) lacks += std::string(lacks.empty() ? "" : " and ") + "a token (--token-file)";
-    return bad(
-        fmt::format("{} {} can be reached from other machines, and there is no protection by {}. Give what is "
-                    "missing, listen on 127.0.0.1, or accept that anybody who reaches the port may steer your "
-                    "migrations: --insecure-listen.",
-                    flag, printable(*text, 200), lacks));
+    return bad(fmt::format(
+        "{} {} is reachable from other machines and requires {}. Add the missing flags, or listen on 127.0.0.1. To "
+        "skip this check, use --insecure-listen; anyone who can reach an unprotected port can control your migrations.",
+        flag, printable(*text, 200), lacks));
   }
   return {};
 }
@@ -403,8 +401,8 @@ Result<void> check_listening(const Config& config) {
 Result<void> check_rules(const Config& config) {
   if (config.rounds.lock_delay_unfenced <= config.kill_after) {
     return bad(
-        fmt::format("--lock-delay ({} ms) must be longer than --kill-after ({} ms): a stopped command may live that "
-                    "long, and nobody may take over before it is gone.",
+        fmt::format("--lock-delay ({} ms) must be longer than --kill-after ({} ms): a stopped command can run for that "
+                    "long, and must have exited before another party takes over.",
                     config.rounds.lock_delay_unfenced.count(), config.kill_after.count()));
   }
   if (config.rounds.lease > config.rounds.lease_max) {
@@ -427,12 +425,13 @@ struct StoreFlags {
     return reopen->parsed() ? StoreCommand::Kind::kReopen : StoreCommand::Kind::kNone;
   }
 
-  // Empty: one of them was given, or `store` was not.
+  // Returns the error if `store` has no valid subcommand, and otherwise an empty string.
   [[nodiscard]] std::string what_is_wrong() const {
     if (!store->parsed() || chosen() != StoreCommand::Kind::kNone) return {};
     const std::vector<std::string> given = store->remaining();
-    return (given.empty() ? "store is missing what to do" : fmt::format("store cannot do \"{}\"", given.front())) +
-           ": check, migrate and reopen are what it can; syzygyd store --help says more.";
+    return (given.empty() ? "store requires a subcommand"
+                          : fmt::format("unknown store subcommand \"{}\"", given.front())) +
+           ": use check, migrate or reopen. See syzygyd store --help.";
   }
 };
 
@@ -455,8 +454,8 @@ StoreFlags add_store_commands(CLI::App& app, StoreCommand& command) {
       R"(Checks privileges, settings, version, clock and latency by writing a test record. If the store does not exist
 yet, it is created.
 
-Exit codes: 0 good, or only warnings; 1 a check failed; 2 usage; 65 damaged or of a newer version; 69 it cannot be
-reached, or refuses; 75 a daemon holds it (sqlite: ask that daemon's /readyz).)");
+Exit codes: 0 passed, possibly with warnings; 1 a check failed; 2 usage; 65 damaged or from a newer version;
+69 unreachable or access denied; 75 locked by a daemon (sqlite only; check that daemon's /readyz).)");
   flags.migrate = store->add_subcommand("migrate", "Copy all state to an empty store, and verify the copy");
   flags.migrate->add_option("--from", command.from, "the current store")->type_name(url)->required();
   flags.migrate->add_option("--to", command.to, "an empty store: " + kinds_of_store())->type_name(url)->required();
@@ -465,7 +464,7 @@ reached, or refuses; 75 a daemon holds it (sqlite: ask that daemon's /readyz).)"
       R"(First stop every daemon that uses either store; the command refuses to run otherwise. If it is interrupted, rerun it
 to resume. The old store keeps its data, but daemons refuse to use it afterwards.
 
-Exit codes: 0 moved; 2 usage; 65 damaged or of a newer version; 69 a store cannot be reached, or refuses; 75 in use.)");
+Exit codes: 0 moved; 2 usage; 65 damaged or from a newer version; 69 unreachable or access denied; 75 in use.)");
   flags.reopen = store->add_subcommand("reopen", "Undo a store migration by reopening the old store");
   flags.reopen->add_option("--store", command.store, "the store that was --from")->type_name(url)->required();
   flags.reopen->footer(
@@ -497,7 +496,7 @@ Result<void> read_tokens(Config& config) {
     certificates = certificates || (access::is_entry(line) && access::read_entry(line)->by_certificate());
   }
   if (certificates && config.tls_client_ca_file.empty()) {
-    return bad(fmt::format("{} knows clients by their certificates: say who signs them, with --tls-client-ca.", path));
+    return bad(fmt::format("{} identifies clients by certificate. Specify their CA with --tls-client-ca.", path));
   }
   config.token_warnings = file->warnings;
   return {};
@@ -539,7 +538,7 @@ To rotate a token, add a second one with the same name. A running daemon loads i
 
 Result<void> read_secrets(Config& config) {
   if (config.tls_cert_file.empty() != config.tls_key_file.empty()) {
-    return bad("--tls-cert and --tls-key belong together: one of them is missing.");
+    return bad("--tls-cert and --tls-key must be used together. Add the missing one.");
   }
   if (!config.tls_cert_file.empty()) {
     auto certificate = read_file(config.tls_cert_file, "TLS certificate");
@@ -548,7 +547,7 @@ Result<void> read_secrets(Config& config) {
     if (!key) return std::unexpected(key.error());
     config.tls = transport::Tls{*std::move(certificate), *std::move(key)};
     if (!config.tls_client_ca_file.empty()) {
-      auto ca = read_file(config.tls_client_ca_file, "CA of the clients");
+      auto ca = read_file(config.tls_client_ca_file, "client CA");
       if (!ca) return std::unexpected(ca.error());
       config.tls->client_ca = ca->empty() ? "-" : *std::move(ca);
     }
@@ -558,7 +557,7 @@ Result<void> read_secrets(Config& config) {
     }
   }
   if (!config.tls_client_ca_file.empty() && !config.tls) {
-    return bad("--tls-client-ca needs --tls-cert and --tls-key: without TLS no client shows a certificate.");
+    return bad("--tls-client-ca requires --tls-cert and --tls-key, because client certificates need TLS.");
   }
   return config.token_file.empty() ? Result<void>{} : read_tokens(config);
 }
@@ -567,7 +566,7 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   const auto usage = [&](const std::string& message) {
     return Parsed{std::nullopt,
                   "syzygyd: " + shown(address::without_passwords(message, {argv, argv + argc})) +
-                      "\nsyzygyd --help lists what can be set.\n",
+                      "\nRun syzygyd --help for usage.\n",
                   kExitUsage};
   };
   const std::vector<Setting> known = settings();
@@ -666,13 +665,15 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
   }
   if (token.kind != TokenCommand::Kind::kNone) {
     if (token.file.empty()) token.file = config.token_file;
-    if (token.file.empty()) return usage("which file? Give --token-file FILE, as syzygyd itself has it.");
+    if (token.file.empty())
+      return usage("no token file is configured. Specify the daemon's token file with --token-file FILE.");
     return {std::nullopt, {}, 0, {}, {}, std::move(token)};
   }
   if (test->parsed()) {
     if (config.receivers.empty()) {
-      return usage(file.empty() ? "no configuration file was found: give --config FILE, with a [[notify]] in it."
-                                : "there is no [[notify]] in " + printable(file, 200) + ".");
+      return usage(file.empty()
+                       ? "no configuration file was found. Specify one that has a [[notify]] table with --config FILE."
+                       : "there is no [[notify]] in " + printable(file, 200) + ".");
     }
     return {std::move(config), {}, 0, {}, {}, {}, true};
   }

@@ -1,8 +1,8 @@
-// config.h - what a deployment may set, and where from: flags before SYZYGY_* variables before syzygyd.toml.
+// config.h - the daemon's settings. Flags override SYZYGY_* variables, which override syzygyd.toml.
 //
-// Everything is checked here, before anything is opened: an unknown flag or key, a value that cannot be meant, an
-// address that would be open to others without protection. Files that are named (certificate, key, token) are read
-// here, too; their contents never reach an error or a log.
+// Everything is validated before any port or store is opened: unknown flags and keys, invalid values, and unprotected
+// public addresses. The certificate, key and token files are also read here; their contents never appear in an error or
+// log.
 #pragma once
 
 #include <chrono>
@@ -30,19 +30,19 @@ struct Config {
   std::string grpc = "127.0.0.1:7411";
   std::string store;  // as store/open.h takes it; may hold a password: show address::redacted(store)
   std::string replay_directory;
-  bool store_chosen = false;  // by default, not by the operator: worth a line in the log
+  bool store_chosen = false;  // the default was used, which is logged
 
   std::string tls_cert_file;
   std::string tls_key_file;
   std::string tls_client_ca_file;
   std::string token_file;
   std::optional<transport::Tls> tls;  // read from those files
-  std::string token;                  // the lines of its file that count (access/credentials.h)
+  std::string token;                  // the token file's credential lines (access/credentials.h)
   std::vector<std::string> token_warnings;
   bool insecure_listen = false;
   std::vector<std::string> allowed_hosts;
 
-  std::vector<notify::Receiver> receivers;  // [[notify]]: of the file alone
+  std::vector<notify::Receiver> receivers;  // [[notify]]; only from the file
 
   std::string port_file;
   LogFormat log_format = LogFormat::kLogfmt;
@@ -59,15 +59,15 @@ struct Config {
   std::string file;  // the syzygyd.toml that was read; empty: none
 };
 
-// What main() has to do: run with this configuration, replay what a frozen target left, or print a text and exit.
+// What main() must do: run with a configuration, run a subcommand, replay a file, or print a text and exit.
 struct Parsed {
   std::optional<Config> config;
   std::string text;  // to stdout where code is 0, else to stderr
   int code = 0;
-  std::string replay = {};   // not empty: the file
-  StoreCommand store = {};   // not kNone: that
-  TokenCommand token = {};   // the same
-  bool test_notify = false;  // with a configuration: send one message to each receiver, and end
+  std::string replay = {};   // if not empty, the file to replay
+  StoreCommand store = {};   // run unless kNone
+  TokenCommand token = {};   // run unless kNone
+  bool test_notify = false;  // with `config`: send a test message to each receiver and exit
 };
 
 inline constexpr int kExitUsage = 2;  // flags, file, values, certificates, token

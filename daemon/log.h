@@ -1,7 +1,7 @@
 // log.h - one line per event to stderr, as logfmt or JSON, written by a thread of its own.
 //
-// A line that cannot be written in time is dropped (the oldest first): a full pipe must not hold up the daemon. Fields
-// never hold a secret: who logs, leaves it out. Threads: any, after open() and before close().
+// If the queue is full, the oldest line is dropped, so that a full pipe cannot block the daemon. Callers must keep
+// secrets out of the fields. Thread-safe between open() and close().
 #pragma once
 
 #include <initializer_list>
@@ -16,7 +16,7 @@ namespace syzygy::daemon::log {
 using Fields = std::initializer_list<std::pair<std::string_view, std::string>>;
 
 void open(LogFormat format, LogLevel level);
-void close();  // writes what is left
+void close();  // flushes the queue
 
 void write(LogLevel level, std::string_view message, Fields fields = {});
 inline void debug(std::string_view message, Fields fields = {}) { write(LogLevel::kDebug, message, fields); }
@@ -24,7 +24,7 @@ inline void info(std::string_view message, Fields fields = {}) { write(LogLevel:
 inline void warning(std::string_view message, Fields fields = {}) { write(LogLevel::kWarning, message, fields); }
 inline void error(std::string_view message, Fields fields = {}) { write(LogLevel::kError, message, fields); }
 
-// The line without its end. Pure; for tests. `time` as it stands in the line.
+// Formats a line without its newline, using `time` verbatim. Pure; exposed for tests.
 std::string line(LogFormat format, std::string_view time, LogLevel level, std::string_view message, Fields fields);
 
 }  // namespace syzygy::daemon::log

@@ -34,38 +34,37 @@ class Metrics final : public prometheus::Collectable {
       families.push_back({std::move(name), std::move(help), type, {std::move(metric)}});
       return families.back().metric.front();
     };
-    add("syzygy_grpc_calls_total", "Unary gRPC calls since the start.", MetricType::Counter,
-        static_cast<double>(stats.calls));
+    add("syzygy_grpc_calls_total", "Unary gRPC calls received.", MetricType::Counter, static_cast<double>(stats.calls));
     add("syzygy_grpc_streams", "Open gRPC streams.", MetricType::Gauge, static_cast<double>(stats.streams));
-    add("syzygy_grpc_parked", "gRPC calls and streams that wait.", MetricType::Gauge,
+    add("syzygy_grpc_parked", "gRPC calls and streams that are waiting.", MetricType::Gauge,
         static_cast<double>(stats.parked));
-    add("syzygy_grpc_gaps_total", "Updates that slow readers did not get one by one.", MetricType::Counter,
+    add("syzygy_grpc_gaps_total", "Updates dropped for slow gRPC readers.", MetricType::Counter,
         static_cast<double>(stats.gaps));
     add("syzygy_connections", "Open connections, both ports.", MetricType::Gauge,
         static_cast<double>(connections_->open()));
-    add("syzygy_connections_max", "The limit of open connections.", MetricType::Gauge,
+    add("syzygy_connections_max", "Maximum number of open connections.", MetricType::Gauge,
         static_cast<double>(connections_->max()));
-    add("syzygy_connections_refused_total", "Connections beyond the limit.", MetricType::Counter,
+    add("syzygy_connections_refused_total", "Connections refused at the limit.", MetricType::Counter,
         static_cast<double>(connections_->refused()));
     const RoundLog::Waiting waiting = rounds_.waiting();
     const auto now = std::chrono::duration_cast<Duration>(std::chrono::system_clock::now().time_since_epoch());
     const std::int64_t oldest = waiting.oldest_since ? now.count() - waiting.oldest_since->ms : 0;
-    add("syzygy_oldest_wait_seconds", "How long the longest waiting party has waited for its quorum; 0: nobody waits.",
+    add("syzygy_oldest_wait_seconds", "Longest current wait of a party for its quorum; 0 if none is waiting.",
         MetricType::Gauge, static_cast<double>(std::max<std::int64_t>(oldest, 0)) / 1'000);
-    add("syzygy_waiting_parties", "Processes that wait in a round for the others; who only watches is not counted.",
-        MetricType::Gauge, static_cast<double>(waiting.parties));
-    add("syzygy_indeterminate_targets", "Targets that wait for an operator: nobody knows how a run ended.",
+    add("syzygy_waiting_parties", "Processes waiting in a round, excluding observers.", MetricType::Gauge,
+        static_cast<double>(waiting.parties));
+    add("syzygy_indeterminate_targets", "Targets blocked until an operator resolves an unknown outcome.",
         MetricType::Gauge, static_cast<double>(waiting.indeterminate));
-    add("syzygy_notifications_sent_total", "Notifications that their receivers took.", MetricType::Counter,
+    add("syzygy_notifications_sent_total", "Notifications delivered.", MetricType::Counter,
         static_cast<double>(notifier_.sent()));
-    add("syzygy_notifications_failed_total", "Notifications that were given up; the log says why.", MetricType::Counter,
-        static_cast<double>(notifier_.failed()));
+    add("syzygy_notifications_failed_total", "Notifications that could not be delivered; see the log.",
+        MetricType::Counter, static_cast<double>(notifier_.failed()));
     if (const std::int64_t ends = certificate_ends_at_.load(); ends != 0) {
-      add("syzygy_certificate_expiry_timestamp_seconds", "When the certificate of the ports ends, since 1970.",
+      add("syzygy_certificate_expiry_timestamp_seconds", "Expiry time of the TLS certificate, in Unix time.",
           MetricType::Gauge, static_cast<double>(ends));
     }
-    add("syzygy_build_info", "Which program this is; always 1.", MetricType::Gauge, 1).label = {{"version", version()},
-                                                                                                {"commit", commit()}};
+    add("syzygy_build_info", "Version and commit of the daemon; always 1.", MetricType::Gauge, 1).label = {
+        {"version", version()}, {"commit", commit()}};
     return families;
   }
 

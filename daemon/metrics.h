@@ -1,4 +1,4 @@
-// metrics.h - the process's own numbers for /metrics: gRPC, connections, and which program this is. Threads: any.
+// metrics.h - process metrics for /metrics: gRPC, connections, waits, notifications and build. Thread-safe.
 #pragma once
 
 #include <prometheus/collectable.h>
@@ -14,8 +14,8 @@
 
 namespace syzygy::daemon {
 
-// All of them must outlive it: the HTTP server that collects is stopped first. `certificate_ends_at`: seconds since
-// 1970; 0: there is none.
+// All arguments must outlive the result, so stop the HTTP server first. `certificate_ends_at` is in Unix time; 0 means
+// no certificate.
 std::shared_ptr<prometheus::Collectable> make_metrics(const transport::GrpcServer& grpc,
                                                       std::shared_ptr<const transport::Connections> connections,
                                                       const RoundLog& rounds,

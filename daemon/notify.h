@@ -1,4 +1,4 @@
-// notify.h - tells systemd how it goes, where NOTIFY_SOCKET is set. Failing to is never an error. Threads: any.
+// notify.h - reports status to systemd if NOTIFY_SOCKET is set. Failures are ignored. Thread-safe.
 #pragma once
 
 #include <string_view>

@@ -26,11 +26,11 @@ RoundLog::Waiting waiting_in(const round::Record& record) {
   return out;
 }
 
-// The round's own fields: what the target shows first may be another.
+// Logs this round's own fields; the target's summary may describe another round.
 void tell_of(const round::Record& record, const round::Round& r) {
   const api::Cause cause = api::cause_of(record, r);
   const bool bad = r.state == round::State::kFailed || r.state == round::State::kIndeterminate;
-  log::write(bad ? LogLevel::kWarning : LogLevel::kInfo, "round moved",
+  log::write(bad ? LogLevel::kWarning : LogLevel::kInfo, "round state changed",
              {{"target", record.target.value},
               {"round", r.id.value},
               {"state", std::string(round::to_string(r.state))},
@@ -54,7 +54,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
     const bool known = before != known_.end();
     if (known && before->second.epoch == state.epoch &&
         (record.revision < before->second.revision || (!tell && record.revision == before->second.revision))) {
-      return;  // told already
+      return;  // already logged
     }
     const Seen past = known ? std::move(before->second) : Seen{};
     Seen now{state.epoch, record.revision, {}, waiting_in(record)};
@@ -64,7 +64,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
       const auto old = past.rounds.find(r.id);
       const bool seen = old != past.rounds.end();
       if (!seen || old->second.first != r.state) moved.push_back(&r);
-      // Where another is elected in the same moment nobody sees the round recover.
+      // If a successor is elected in the same commit, the state RECOVERING is never visible.
       if (seen && old->second.second != Token{} && old->second.second != granted && r.last_run &&
           !round::is_final(r.state)) {
         lost.push_back(&r);

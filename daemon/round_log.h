@@ -1,6 +1,6 @@
-// round_log.h - one line in the log for each move of a round, and who waits, from what the engine announces.
+// round_log.h - logs each state change of a round, and counts waiting parties, from the engine's updates.
 //
-// Called on the engine's threads, several at a time; never blocks on anything but its own short lock.
+// Called concurrently from engine threads. It blocks only on its own short lock.
 #pragma once
 
 #include <cstddef>
@@ -15,12 +15,12 @@ namespace syzygy::daemon {
 class RoundLog {
  public:
   void see(const engine::Update& update) { take(*update.state, true); }
-  // What was there before this daemon began: it is known, and no news.
+  // Records the state found at startup, without logging it.
   void know(const engine::TargetState& state) { take(state, false); }
 
   struct Waiting {
-    std::size_t parties = 0;  // processes that wait in a round for the others; who only watches is not counted
-    std::optional<Instant> oldest_since;  // the one that has waited longest for a quorum
+    std::size_t parties = 0;              // processes waiting in a round, excluding observers
+    std::optional<Instant> oldest_since;  // start of the longest wait for a quorum
     std::size_t indeterminate = 0;        // targets that wait for an operator
   };
   [[nodiscard]] Waiting waiting() const;

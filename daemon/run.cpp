@@ -49,7 +49,7 @@ sigset_t stop_signals() {
   return set;
 }
 
-// And the one that says: read the certificate and the tokens again.
+// The stop signals and SIGHUP, which reloads the certificate and tokens.
 sigset_t all_signals() {
   sigset_t set = stop_signals();
   sigaddset(&set, SIGHUP);
@@ -57,7 +57,7 @@ sigset_t all_signals() {
 }
 
 constexpr std::int64_t kDay = 86'400;
-constexpr std::int64_t kWarnsBefore = 14 * kDay;  // the end of the certificate
+constexpr std::int64_t kWarnsBefore = 14 * kDay;  // the certificate's expiry
 
 std::optional<http::Tls> for_http(const std::optional<transport::Tls>& tls) {
   return tls ? std::optional(http::Tls{tls->certificate_chain, tls->private_key, tls->client_ca}) : std::nullopt;
@@ -67,7 +67,7 @@ std::string date_of(std::int64_t seconds) {
   return fmt::format("{:%Y-%m-%d %H:%M} UTC", fmt::gmtime(static_cast<std::time_t>(seconds)));
 }
 
-// As many descriptors as we may have: every waiting client holds a connection.
+// Raises the descriptor limit to its maximum, because every waiting client holds a connection.
 rlim_t raise_descriptors() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
@@ -84,7 +84,7 @@ std::string random_id() {
   return fmt::format("{:08x}{:08x}{:08x}{:08x}", device(), device(), device(), device());
 }
 
-// Whole or not at all: who waits for the file to appear reads both lines.
+// Writes atomically, so that a process waiting for the file always reads both lines.
 Result<void> write_port_file(const std::string& path, const std::string& content) {
   const std::string temporary = path + ".new";
   const auto failed = [&] {
@@ -105,7 +105,7 @@ std::string with_port(const std::string& address, std::uint16_t port) {
   return fmt::format("{}:{}", address.substr(0, address.rfind(':')), port);
 }
 
-// Made from the bottom up; stop() takes it down from the top, in the order that it says.
+// start() builds the components bottom-up; stop() shuts them down top-down.
 class Daemon {
  public:
   explicit Daemon(const Config& config) : config_(config) {}
@@ -128,7 +128,7 @@ class Daemon {
     options.history_max = config_.history_max;
     options.poll = config_.poll;
     options.replay_directory = config_.replay_directory;
-    // One writer is the embedded store's nature; a server commits for several at once.
+    // The embedded store has a single writer; a server accepts concurrent commits.
     options.lanes = store_->shared() ? kLanesOfSharedStore : 1;
     engine_ = engine::make_engine(*store_, std::move(options));
     if (auto ok = engine_->start(); !ok) return ok;
@@ -182,7 +182,7 @@ class Daemon {
     return {};
   }
 
-  // About once a second: what changed in the engine's health.
+  // Called about once a second to log changes in the engine's health.
   void look() {
     const engine::Health health = engine_->health();
     if (health.ready != ready_ || health.frozen_targets != frozen_) {
@@ -192,7 +192,7 @@ class Daemon {
         log::warning("the engine is not ready", {{"why", health.why}, {"store", health.store}});
       }
       if (health.frozen_targets > frozen_) {
-        log::error("a target is frozen: its record is of a newer syzygyd, or damaged, or an invariant failed",
+        log::error("a target is frozen: its record is damaged or from a newer syzygyd, or an invariant failed",
                    {{"targets", std::to_string(health.frozen_targets)}, {"look_in", config_.replay_directory}});
       }
     }
@@ -202,12 +202,11 @@ class Daemon {
     look_at_certificate();
   }
 
-  // Certificate, key and tokens, where their files have changed. `asked`: by a signal, which hears that nothing has,
-  // too.
+  // Reloads the certificate, key and tokens if their files have changed. With `asked` (SIGHUP), it also logs if nothing
+  // has changed.
   void read_secrets_again(bool asked) {
     if (config_.tls_cert_file.empty() && config_.token_file.empty()) {
-      if (asked)
-        log::info("SIGHUP: there is neither a certificate nor a token to read again; other settings need a restart");
+      if (asked) log::info("SIGHUP: no certificate or token file to reload; other settings need a restart");
       return;
     }
     Config fresh;
@@ -229,7 +228,7 @@ class Daemon {
       auto taken = http_->renew(for_http(fresh.tls), fresh.token);
       if (taken) taken = grpc_->renew(fresh.tls, fresh.token);
       if (taken) {
-        log::info("certificate and tokens were read again",
+        log::info("reloaded the certificate and tokens",
                   {{"certificate", !fresh.tls    ? "none"
                                    : tls_changed ? "new"
                                                  : "as before"},
@@ -242,32 +241,32 @@ class Daemon {
         trouble = taken.error().message;
       }
     } else if (read && asked) {
-      log::info("certificate and tokens were read again: nothing has changed");
+      log::info("reloaded the certificate and tokens: nothing has changed");
     }
-    // While the files are replaced one after the other they may not belong together for a moment.
+    // The files may mismatch briefly while they are replaced one at a time, so warn only if the error repeats.
     if (!trouble.empty() && (asked || trouble == trouble_before_) && trouble != trouble_told_) {
-      log::warning("certificate and tokens stay as they were: " + trouble);
+      log::warning("reload failed, keeping the previous certificate and tokens: " + trouble);
       trouble_told_ = trouble;
     }
     if (trouble.empty()) trouble_told_.clear();
     trouble_before_ = std::move(trouble);
   }
 
-  // The order in which things end. Each line waits for what it ends.
+  // The order matters. Each step waits for its component to stop.
   void stop() {
     notify("STOPPING=1");
-    if (http_) http_->stop(config_.drain);  // accepts no more; tells those who wait to ask elsewhere; answers the rest
+    if (http_) http_->stop(config_.drain);  // stops accepting, sends waiters elsewhere, finishes the rest
     if (grpc_) grpc_->stop(config_.drain);  // the same
     watching_.reset();
-    if (engine_) engine_->stop();  // refuses, drains the committer, joins its threads
-    if (audit_) audit_->stop();    // writes what operators did until then
-    http_.reset();                 // now no callback can come for a transport any more
+    if (engine_) engine_->stop();  // rejects commands, drains the lanes, joins its threads
+    if (audit_) audit_->stop();    // writes the queued entries
+    http_.reset();                 // no callback can reach a transport any more
     grpc_.reset();
     service_.reset();
     engine_.reset();
     notifier_.reset();
     audit_.reset();
-    store_.reset();  // closed: the next daemon may have the directory
+    store_.reset();  // releases the directory for the next daemon
     if (wrote_port_file_) (void)std::remove(config_.port_file.c_str());
   }
 
@@ -278,7 +277,7 @@ class Daemon {
     }
   }
 
-  // What is there before anything moves, so that only news is told.
+  // Loads the initial state, so that only later changes are reported.
   Result<void> know_targets() {
     std::string after;
     for (;;) {
@@ -293,7 +292,7 @@ class Daemon {
     }
   }
 
-  // Warns once a day from two weeks before its end on.
+  // Warns once a day, starting two weeks before the certificate expires.
   void look_at_certificate() {
     if (!config_.tls) return;
     if (certificate_ends_at_ == 0) {
@@ -305,10 +304,9 @@ class Daemon {
     if (left > kWarnsBefore || now - certificate_warned_at_ < kDay) return;
     certificate_warned_at_ = now;
     const std::string ends = date_of(certificate_ends_at_);
-    log::warning(left > 0
-                     ? "the TLS certificate ends soon: put a renewed one in its place, it is read by itself"
-                     : "the TLS certificate has ended, and no client accepts it: put a renewed one in its place, it is "
-                       "read by itself",
+    log::warning(left > 0 ? "the TLS certificate expires soon: replace the file; it is reloaded automatically"
+                          : "the TLS certificate has expired and clients will reject it: replace the file; it is "
+                            "reloaded automatically",
                  {{"ends", ends}, {"days", std::to_string(left / kDay)}, {"file", config_.tls_cert_file}});
   }
 
@@ -335,8 +333,8 @@ class Daemon {
   std::size_t frozen_ = 0;
 };
 
-// gRPC reports what peers do wrong as errors of its own, on stderr and in a format of its own. Only the words with
-// which it aborts must get out at once: our own log is written by a thread that ends with the process.
+// gRPC logs peer misbehaviour as errors, to stderr and in its own format, so send its output to our debug log. Only its
+// abort messages are printed directly, because our logging thread dies with the process.
 void take_over_grpc_log() {
   gpr_set_log_function([](gpr_log_func_args* said) {
     if (std::string_view(said->message).starts_with("assertion failed")) {
@@ -365,7 +363,7 @@ int wait_for_signal(Daemon& daemon) {
   }
 }
 
-// Somebody who asks twice does not want to wait.
+// A second signal exits immediately.
 void end_at_second_signal() {
   std::thread([] {
     const sigset_t set = stop_signals();
@@ -381,7 +379,7 @@ void hold_signals() {
   const sigset_t set = all_signals();
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
   (void)std::signal(SIGPIPE, SIG_IGN);
-  // A file that may not grow (ulimit -f) is a full disk: the write fails, the store says so, and the daemon lives.
+  // Treat a file size limit (ulimit -f) like a full disk: the write fails, and the daemon keeps running.
   (void)std::signal(SIGXFSZ, SIG_IGN);
 }
 
@@ -398,17 +396,17 @@ int replay(const std::string& path) {
 int run(const Config& config) {
   log::open(config.log_format, config.log_level);
   take_over_grpc_log();
-  log::info("syzygyd starts", {{"version", version()},
-                               {"commit", commit()},
-                               {"pid", std::to_string(getpid())},
-                               {"file", config.file.empty() ? "none" : config.file}});
+  log::info("starting syzygyd", {{"version", version()},
+                                 {"commit", commit()},
+                                 {"pid", std::to_string(getpid())},
+                                 {"file", config.file.empty() ? "none" : config.file}});
   if (config.store == "memory:") {
-    log::warning("the store is in memory: a restart forgets every target", {{"store", config.store}});
+    log::warning("the store is in memory: all state is lost on restart", {{"store", config.store}});
   } else if (config.store_chosen) {
-    log::info("no --store given: chose one", {{"store", address::redacted(config.store)}});
+    log::info("no --store given: using the default", {{"store", address::redacted(config.store)}});
   }
   if (config.insecure_listen) {
-    log::warning("--insecure-listen: whoever reaches the ports may steer migrations",
+    log::warning("--insecure-listen: anyone who can reach an unprotected port can control migrations",
                  {{"http", config.http}, {"grpc", config.grpc}});
   }
   int code = 0;

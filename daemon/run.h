@@ -1,8 +1,7 @@
-// run.h - the composition root: makes the parts, joins them, waits for a signal, and stops them in order.
+// run.h - the composition root: creates and connects the components, waits for a signal, and stops them in order.
 //
-// REQUIRES: SIGTERM, SIGINT and SIGHUP are blocked in every thread of the process (hold_signals()). SIGHUP reads
-// certificate and tokens again; the first of the others stops cleanly, the second ends the process at once. Called
-// once, from the main thread.
+// REQUIRES: SIGTERM, SIGINT and SIGHUP are blocked in every thread (hold_signals()). SIGHUP reloads the certificate and
+// tokens. The first SIGTERM or SIGINT shuts down cleanly; a second exits immediately. Call once, from the main thread.
 #pragma once
 
 #include <string>
@@ -11,8 +10,8 @@
 
 namespace syzygy::daemon {
 
-inline constexpr int kExitData = 65;         // the store's file is damaged, foreign, or of a newer version
-inline constexpr int kExitUnavailable = 69;  // a port or the state directory cannot be had
+inline constexpr int kExitData = 65;         // the store is damaged, foreign, or from a newer version
+inline constexpr int kExitUnavailable = 69;  // a port or the state directory is unavailable
 
 void hold_signals();
 int run(const Config& config);        // the exit code

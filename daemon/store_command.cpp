@@ -29,7 +29,7 @@ namespace {
 using Steady = std::chrono::steady_clock;
 using Verdict = StoreFinding::Verdict;
 
-// Of this file only; targets and barriers have other prefixes.
+// Keys private to this file; targets and barriers have other prefixes.
 constexpr std::string_view kOwnPrefix = "store/";
 constexpr const char* kProbeKey = "store/probe";
 constexpr const char* kOriginKey = "store/origin";        // in a store that was filled from another
@@ -77,7 +77,7 @@ Result<std::optional<Mark>> mark_at(Store& store, const char* key) {
   return mark_of((*loaded)->bytes);
 }
 
-// The record as it is now, replaced whatever it was. Nobody else writes these keys.
+// Overwrites the record. Only this file writes these keys.
 Result<void> put(Store& store, const std::string& key, const std::string& bytes, bool hint = false) {
   constexpr int kTries = 5;
   for (int i = 0; i < kTries; ++i) {
@@ -93,8 +93,10 @@ Result<void> put(Store& store, const std::string& key, const std::string& bytes,
     if (!done) return std::unexpected(done.error());
     if (done->front().outcome == CommitOutcome::kCommitted) return {};
   }
-  return failure(ErrorCode::kUnavailable, "STORE_BUSY",
-                 fmt::format("{} takes a commit and does not keep it: somebody else writes there.", store.describe()));
+  return failure(
+      ErrorCode::kUnavailable, "STORE_BUSY",
+      fmt::format("Cannot write to {}: another process keeps changing the same record. Stop it and rerun this command.",
+                  store.describe()));
 }
 
 Result<void> put_mark(Store& store, const char* key, const Mark& mark) {
@@ -121,12 +123,10 @@ Result<StoreFinding> check_clock(Store& store) {
   if (far < kClockFar) return StoreFinding{Verdict::kGood, "clock", text};
   return StoreFinding{
       Verdict::kWarning, "clock",
-      text +
-          ". Leases go by the store's and stay right; let both follow a time server, so that logs can be "
-          "compared"};
+      text + ". Leases use the store's clock and are unaffected; synchronise both with NTP so that log times match"};
 }
 
-// A record of our own, written and read again.
+// Writes a test record and reads it back.
 Result<StoreFinding> check_round_trip(Store& store) {
   std::vector<Steady::duration> commits;
   std::vector<Steady::duration> loads;
@@ -148,16 +148,15 @@ Result<StoreFinding> check_round_trip(Store& store) {
     if (!again) return std::unexpected(again.error());
     const bool kept = *again && (*again)->bytes == bytes && (*again)->version == done->front().version;
     if (done->front().outcome == CommitOutcome::kCommitted && !kept && i + 1 == kProbes) {
-      return StoreFinding{
-          Verdict::kBad, "round trip",
-          "what was committed is not what is read: something between us and the store answers for it, or "
-          "another check runs; try again"};
+      return StoreFinding{Verdict::kBad, "round trip",
+                          "a read did not return the committed value. A proxy or replica may be serving stale data, or "
+                          "another check is running; try again"};
     }
     loads.push_back(read - began);
     commits.push_back(written - read);
   }
   if (commits.empty())
-    return StoreFinding{Verdict::kWarning, "round trip", "others commit to the same record; try again"};
+    return StoreFinding{Verdict::kWarning, "round trip", "another check is writing the same test record; try again"};
   std::ranges::sort(commits);
   std::ranges::sort(loads);
   return StoreFinding{
@@ -166,7 +165,7 @@ Result<StoreFinding> check_round_trip(Store& store) {
                   milliseconds(loads[loads.size() / 2]), commits.size(), milliseconds(commits.back()))};
 }
 
-// Whether another user of the store hears of a commit by push, and how soon.
+// Measures whether, and how quickly, another connection is notified of a commit.
 Result<std::optional<StoreFinding>> check_hints(Store& store, const std::string& url) {
   if (!store.shared()) return std::nullopt;
   auto second = open_store(url);
@@ -191,14 +190,13 @@ Result<std::optional<StoreFinding>> check_hints(Store& store, const std::string&
   heard_it.wait_for(lock, kHintMax, [&] { return heard.has_value(); });
   std::optional<StoreFinding> found;
   if (heard) {
-    found = StoreFinding{
-        Verdict::kGood, "hints",
-        fmt::format("another daemon hears of a commit {} after it was asked for", milliseconds(*heard - sent))};
+    found =
+        StoreFinding{Verdict::kGood, "hints",
+                     fmt::format("other daemons are notified {} after a commit starts", milliseconds(*heard - sent))};
   } else {
-    found = StoreFinding{
-        Verdict::kWarning, "hints",
-        "none came within 3 s: daemons then hear of each other by a poll every 2 s. A pooler, or a missing "
-        "right to subscribe, may be in the way"};
+    found = StoreFinding{Verdict::kWarning, "hints",
+                         "no change notification within 3 s, so daemons fall back to polling (--poll, default 2 s). "
+                         "Check for a connection pooler or a missing privilege to subscribe"};
   }
   lock.unlock();
   (*second)->watch({});
@@ -224,7 +222,7 @@ Result<std::vector<StoreFinding>> findings_of(Store& store, const std::string& u
   std::string names;
   for (const std::string& other : *others) names += (names.empty() ? ": " : ", ") + other;
   if (store.shared()) {
-    found->push_back({Verdict::kGood, "users", fmt::format("{} at this moment{}", others->size(), names)});
+    found->push_back({Verdict::kGood, "users", fmt::format("{} connected{}", others->size(), names)});
   }
   if (auto moved = refuse_if_moved(store); !moved) found->push_back({Verdict::kBad, "moved", moved.error().message});
   return found;
@@ -268,7 +266,7 @@ int check(const StoreCommand& command) {
 
 // ---- store migrate ----
 
-// Who stopped a moment ago may still be seen by the store's server.
+// Retries briefly, because the store's server may still list a daemon that has just stopped.
 Result<void> nobody_uses(Store& store) {
   const Steady::time_point until = Steady::now() + kGoneMax;
   Result<std::vector<std::string>> others = store.others();
@@ -281,12 +279,12 @@ Result<void> nobody_uses(Store& store) {
   std::string names;
   for (const std::string& other : *others) names += (names.empty() ? "" : ", ") + other;
   return failure(ErrorCode::kFailedPrecondition, "STORE_IN_USE",
-                 fmt::format("{} is in use: {}. Stop every syzygyd that uses it, in every cluster, and run this again; "
-                             "pipelines that wait go on waiting.",
+                 fmt::format("{} is in use: {}. Stop every syzygyd that uses it, in every cluster, and rerun this "
+                             "command. Waiting pipelines will keep waiting.",
                              store.describe(), names));
 }
 
-// For each record of `store` but the marks.
+// Calls `each` for every record of `store` except the marks.
 template <class Each>
 Result<std::size_t> for_each(Store& store, Each each) {
   std::size_t count = 0;
@@ -308,7 +306,7 @@ Result<std::size_t> for_each(Store& store, Each each) {
 class Rows {
  public:
   Rows(Store& store, const std::string& key) : store_(store), key_(key) {}
-  // nullptr: the end. The row is there until the next call.
+  // Returns nullptr at the end. The row is valid until the next call.
   Result<const HistoryRow*> next() {
     if (at_ == page_.size()) {
       if (ended_) return nullptr;
@@ -337,7 +335,7 @@ struct Copied {
   std::size_t written = 0;  // records that were not there yet as they are
 };
 
-// One record with its history. What an interrupted run has copied of it is compared and kept.
+// Copies one record with its history. Rows from an interrupted run are compared and kept.
 class RecordCopy {
  public:
   RecordCopy(Store& from, Store& to, const std::string& key, Copied& copied)
@@ -381,12 +379,12 @@ class RecordCopy {
  private:
   [[nodiscard]] std::unexpected<Error> differs() const {
     return failure(ErrorCode::kDataLoss, "STORE_DIFFERS",
-                   fmt::format("What {} has of '{}' is not what an interrupted run could have copied. Name an empty "
-                               "store with --to.",
+                   fmt::format("Cannot resume the copy: {} has data for '{}' that differs from the source. Specify an "
+                               "empty store with --to.",
                                to_.describe(), printable(key_)));
   }
 
-  // Our row of that revision; rows that they have dropped since are passed over.
+  // Returns the destination's row for `revision`, skipping rows that the source has since dropped.
   Result<const HistoryRow*> find(std::uint64_t revision) {
     for (;;) {
       if (ours_done_) return nullptr;
@@ -411,9 +409,8 @@ class RecordCopy {
     if (!done) return std::unexpected(done.error());
     if (done->front().outcome != CommitOutcome::kCommitted) {
       return failure(ErrorCode::kUnavailable, "STORE_BUSY",
-                     fmt::format("{} did not confirm that '{}' is stored. Run the same command again: it goes on where "
-                                 "it was.",
-                                 to_.describe(), printable(key_)));
+                     fmt::format("{} did not confirm that '{}' is stored. Rerun the command to resume.", to_.describe(),
+                                 printable(key_)));
     }
     expected_ = done->front().version;
     change_.history.clear();
@@ -436,12 +433,12 @@ class RecordCopy {
 
 std::unexpected<Error> not_verified(const Store& from, const Store& to, std::string_view key) {
   return failure(ErrorCode::kUnavailable, "STORE_DIFFERS",
-                 fmt::format("After the copy '{}' is not the same in {} and {}: somebody used one of them meanwhile. "
-                             "Stop every syzygyd and run the same command again.",
+                 fmt::format("Verification failed: '{}' differs between {} and {}, so one of them was used during the "
+                             "copy. Stop every syzygyd and rerun the command.",
                              printable(key), from.describe(), to.describe()));
 }
 
-// Everything, read again from both.
+// Rereads and compares both stores.
 Result<void> verify(Store& from, Store& to) {
   const auto mine = for_each(from, [&](const std::string& key) -> Result<void> {
     const auto left = from.load(key);
@@ -489,12 +486,12 @@ Result<void> may_be_filled(Store& from, Store& to) {
   if (!records) return std::unexpected(records.error());
   if (*records > 0 && *origin && (*origin)->state == "complete" && (*origin)->epoch == from.epoch()) {
     return failure(ErrorCode::kFailedPrecondition, "STORE_MOVED",
-                   fmt::format("{} was moved to {} before, and that is complete. Start every syzygyd with the new one.",
+                   fmt::format("{} has already been moved to {}. Start every syzygyd with the new store.",
                                from.describe(), to.describe()));
   }
   if (*records > 0) {
     return failure(ErrorCode::kFailedPrecondition, "STORE_NOT_EMPTY",
-                   fmt::format("{} holds {} records of its own already. Name an empty store with --to: another "
+                   fmt::format("{} is not empty: it has {} records. Specify an empty store with --to: another "
                                "directory, prefix= or schema=.",
                                to.describe(), *records));
   }
@@ -546,7 +543,7 @@ Result<Moved> move(Store& from, Store& to) {
 int migrate(const StoreCommand& command) {
   for (const std::string& url : {command.from, command.to}) {
     if (url != "memory:") continue;
-    fmt::print(stderr, "syzygyd: memory: ends with its process; there is nothing to move from or to.\n");
+    fmt::print(stderr, "syzygyd: cannot migrate from or to memory:, which does not outlive its process.\n");
     return kExitUsage;
   }
   auto from = open_store(command.from);
@@ -566,16 +563,17 @@ int migrate(const StoreCommand& command) {
                                                                   {"written", moved->copied.written}}));
     return 0;
   }
-  // An address with a password is not shown, and what is left of it would lead nowhere: it goes into the environment.
+  // An address with a password cannot be printed, and is useless when redacted, so the advice uses the environment.
   const auto is_shown = [](const std::string& url) { return address::redacted(url) == url; };
   fmt::print(
-      "Moved {} records (targets and barriers) and {} rows of history from {} to {}; compared, and the same.\n"
-      "Next: start every syzygyd, in every cluster, with {}. Pipelines that waited go on.\n"
-      "A syzygyd that still names {} refuses to start. To go back, before a daemon has used the new one{}:\n"
+      "Moved {} records (targets and barriers) and {} rows of history from {} to {} and verified the copy.\n"
+      "Next: start every syzygyd, in every cluster, with {}. Waiting pipelines will continue.\n"
+      "A syzygyd that still uses {} will refuse to start. To undo the move before any daemon has used the new "
+      "store{}:\n"
       "  syzygyd store reopen{}\n",
       moved->records, moved->copied.rows, old, next,
-      is_shown(command.to) ? "--store " + for_shell(command.to) : "SYZYGY_STORE set to the address that --to has here",
-      old, is_shown(command.from) ? "" : ", with SYZYGY_STORE set to the address that --from has here",
+      is_shown(command.to) ? "--store " + for_shell(command.to) : "SYZYGY_STORE set to the --to address", old,
+      is_shown(command.from) ? "" : ", with SYZYGY_STORE set to the --from address",
       " --store " + (is_shown(command.from) ? for_shell(command.from) : "\"$SYZYGY_STORE\""));
   return 0;
 }
@@ -588,14 +586,14 @@ int reopen(const StoreCommand& command) {
   const auto successor = mark_at(**store, kSuccessorKey);
   if (!successor) return failed(successor.error());
   if (!*successor) {
-    fmt::print("{} was not moved: there is nothing to take back.\n", (*store)->describe());
+    fmt::print("{} has not been moved; nothing to undo.\n", (*store)->describe());
     return 0;
   }
   if (auto free = nobody_uses(**store); !free) return failed(free.error());
-  // Another life: whoever has seen the other store's must not take this one for the same.
+  // Start a new epoch, so that a client that has seen the other store does not confuse the two.
   if (auto ok = (*store)->live_as(mint_epoch()); !ok) return failed(ok.error());
   if (auto ok = put(**store, kSuccessorKey, ""); !ok) return failed(ok.error());
-  fmt::print("{} may be used again. Start no syzygyd with {} any more.\n", (*store)->describe(), (*successor)->place);
+  fmt::print("Reopened {}. Do not start any syzygyd with {}.\n", (*store)->describe(), (*successor)->place);
   return 0;
 }
 
@@ -607,18 +605,19 @@ Result<void> refuse_if_moved(Store& store) {
   if (*successor) {
     const bool done = (*successor)->state == "moved";
     return failure(ErrorCode::kFailedPrecondition, "STORE_MOVED",
-                   fmt::format("{} {} moved to {}. {}, or take this one back: syzygyd store reopen.", store.describe(),
+                   fmt::format("{} {} moved to {}. {}, or undo the move with syzygyd store reopen.", store.describe(),
                                done ? "was" : "is being", (*successor)->place,
-                               done ? "Name that one with --store"
-                                    : "Let syzygyd store migrate come to its end (it can be run again)"));
+                               done ? "Specify the new store with --store"
+                                    : "Wait for syzygyd store migrate to finish (rerun it if it was interrupted)"));
   }
   const auto origin = mark_at(store, kOriginKey);
   if (!origin) return std::unexpected(origin.error());
   if (*origin && (*origin)->state == "filling") {
-    return failure(ErrorCode::kFailedPrecondition, "STORE_INCOMPLETE",
-                   fmt::format("{} is only half there: syzygyd store migrate was filling it from {}. Run it again with "
-                               "the same --from and --to.",
-                               store.describe(), (*origin)->place));
+    return failure(
+        ErrorCode::kFailedPrecondition, "STORE_INCOMPLETE",
+        fmt::format("{} is incomplete: syzygyd store migrate has not finished copying from {}. Rerun it with "
+                    "the same --from and --to.",
+                    store.describe(), (*origin)->place));
   }
   return {};
 }

@@ -1,8 +1,8 @@
-// store_command.h - what `syzygyd store` does to a store while no daemon is needed: check it, move it, take it back.
+// store_command.h - `syzygyd store`: checks, migrates or reopens a store without a running daemon.
 //
-// A store that was moved is marked in both places, under keys that no target has, so that a daemon never serves a store
-// that was left behind, or one that is only half there: see refuse_if_moved(). Each returns the exit code and has
-// printed everything; texts go to stdout, errors to stderr. One thread.
+// A migration marks both stores, under keys that no target uses, so that a daemon never serves an abandoned or
+// incomplete store (see refuse_if_moved()). Commands print results to stdout and errors to stderr, and return the exit
+// code. Single-threaded.
 #pragma once
 
 #include <string>
@@ -12,8 +12,8 @@
 
 namespace syzygy::daemon {
 
-inline constexpr int kExitFound = 1;  // store check: something is bad
-inline constexpr int kExitBusy = 75;  // store migrate, reopen: somebody uses a store
+inline constexpr int kExitFound = 1;  // store check: a check failed
+inline constexpr int kExitBusy = 75;  // store migrate, reopen: a store is in use
 
 struct StoreCommand {
   enum class Kind { kNone, kCheck, kMigrate, kReopen };
@@ -26,7 +26,7 @@ struct StoreCommand {
 
 int run_store_command(const StoreCommand& command);
 
-// Before a daemon serves: kFailedPrecondition STORE_MOVED (names the place it was moved to) or STORE_INCOMPLETE.
+// Call before serving. Errors: kFailedPrecondition STORE_MOVED (names the new store) or STORE_INCOMPLETE.
 Result<void> refuse_if_moved(Store& store);
 
 }  // namespace syzygy::daemon

@@ -27,7 +27,7 @@ int refuse(const std::string& why) {
   return kExitUsage;
 }
 
-// A line as it stands, and what it says; comments and tokens of the old kind say nothing.
+// A line of the file and its parsed entry. Comments and unnamed tokens have no entry.
 struct FileLine {
   std::string text;
   std::optional<access::Entry> entry;
@@ -89,17 +89,18 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
   role = kept(command.role, role);
   targets = kept(command.targets, targets);
   if (role.empty() || targets.empty()) {
-    return refuse(fmt::format("{} is new in {}: give {}, for example --role party --targets 'orders-*' (all: '*').",
-                              printable(command.name), printable(command.file, 200),
-                              role.empty() && targets.empty() ? "--role and --targets"
-                              : role.empty()                  ? "--role"
-                                                              : "--targets"));
+    return refuse(
+        fmt::format("{} is not in {} yet: specify {}, for example --role party --targets 'orders-*' (all: '*').",
+                    printable(command.name), printable(command.file, 200),
+                    role.empty() && targets.empty() ? "--role and --targets"
+                    : role.empty()                  ? "--role"
+                                                    : "--targets"));
   }
   const auto tokens = static_cast<std::size_t>(
       std::ranges::count_if(lines, [&](const FileLine& l) { return is_token_of(l, command.name); }));
   if (command.certificate.empty() && tokens >= access::kTokensOfOneName) {
     return refuse(
-        fmt::format("{} has two tokens already, and both are valid. Take the older one out first: syzygyd token "
+        fmt::format("{} already has two valid tokens. Remove the older one first: syzygyd token "
                     "remove {} --older --token-file {}",
                     printable(command.name), for_shell(command.name), for_shell(command.file)));
   }
@@ -110,21 +111,21 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
   if (!entry || entry->identity->name != command.name || access::to_line(*entry) != line ||
       line.find_first_of("\r\n") != std::string::npos) {
     return refuse(
-        "A name has no blanks; --targets are patterns separated by commas, without blanks (* stands for any text).");
+        "Names must not contain spaces, and --targets must be comma-separated patterns without spaces (* matches any "
+        "text).");
   }
   lines.push_back({line, *entry});
   const auto whole = access::read_token_file(joined(lines));
   if (!whole) {
-    return refuse(
-        fmt::format("{} would not be a token file: {}.", printable(command.file, 200), whole.error().message));
+    return refuse(fmt::format("Nothing was added, because {} would be invalid: {}.", printable(command.file, 200),
+                              whole.error().message));
   }
   if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
   print_warnings(command, *whole);
   if (!token.empty()) fmt::print("{}\n", token);
-  fmt::print(
-      stderr, "{} (role {}, targets {}) {} {}.\n", legible(command.name), role, legible(targets),
-      token.empty() ? "is whoever shows such a certificate, by" : "has this token, shown this once; its hash is in",
-      legible(command.file));
+  fmt::print(stderr, "Added {} (role {}, targets {}) {} {}.\n", legible(command.name), role, legible(targets),
+             token.empty() ? "with its certificate name to" : "with a token that is shown only once; its hash is in",
+             legible(command.file));
   return 0;
 }
 
@@ -133,19 +134,21 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
   if (command.older) {
     const auto of_it = [&](const FileLine& l) { return is_token_of(l, command.name); };
     if (std::ranges::count_if(lines, of_it) < 2) {
-      return refuse(fmt::format("{} has not two tokens in {}.", printable(command.name), printable(command.file, 200)));
+      return refuse(fmt::format("Cannot use --older: {} does not have two tokens in {}.", printable(command.name),
+                                printable(command.file, 200)));
     }
     lines.erase(std::ranges::find_if(lines, of_it));
   } else {
     std::erase_if(lines, [&](const FileLine& l) { return bears(l, command.name); });
   }
   if (lines.size() == before) {
-    return refuse(fmt::format("There is no {} in {}.", printable(command.name), printable(command.file, 200)));
+    return refuse(
+        fmt::format("Identity {} was not found in {}.", printable(command.name), printable(command.file, 200)));
   }
   const auto left = access::read_token_file(joined(lines));
   if (left && left->credentials.empty()) {
     return refuse(
-        "Nobody would be left in the file, and a daemon does not take an empty one. Add somebody else first.");
+        "Cannot remove the last identity, because the daemon rejects an empty token file. Add another identity first.");
   }
   if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
   if (!left) {
@@ -155,8 +158,8 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
                     printable(command.name), printable(command.file, 200), left.error().message));
   }
   print_warnings(command, *left);
-  fmt::print(stderr, "{} is out of {}{}.\n", legible(command.name), legible(command.file),
-             command.older ? " with its older token" : "");
+  fmt::print(stderr, "Removed {}{} from {}.\n", command.older ? "the older token of " : "", legible(command.name),
+             legible(command.file));
   return 0;
 }
 

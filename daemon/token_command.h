@@ -1,7 +1,7 @@
-// token_command.h - what `syzygyd token` does to a token file: adds an identity, lists them, takes one out.
+// token_command.h - `syzygyd token`: adds, lists and removes the identities in a token file.
 //
-// A daemon that runs reads the file again by itself. A token is printed once, alone on stdout; the file has its hash.
-// One thread; returns the exit code and has printed everything.
+// A running daemon reloads the file automatically. A new token is printed once, alone on stdout; the file stores only
+// its hash. Single-threaded. Prints all output and returns the exit code.
 #pragma once
 
 #include <string>
@@ -13,10 +13,10 @@ struct TokenCommand {
   Kind kind = Kind::kNone;
   std::string file;
   std::string name;
-  std::string role;         // empty: as the name has it already
+  std::string role;         // empty: keep the identity's current value
   std::string targets;      // the same
-  std::string certificate;  // not empty: a client certificate with this name stands for a token
-  bool older = false;       // remove: of its two tokens the older one only
+  std::string certificate;  // if not empty, accept a client certificate with this name instead of a token
+  bool older = false;       // remove: only the older of its two tokens
 };
 
 int run_token_command(const TokenCommand& command);

@@ -46,12 +46,12 @@ TEST(Config, DefaultsAreThoseOfTheProtocol) {
 
 TEST(Config, AStoreCommandThatIsNoneIsToldTheThreeThatAre) {
   for (const auto& [arguments, word] : std::vector<std::pair<std::vector<std::string>, std::string>>{
-           {{"store"}, "missing"},
+           {{"store"}, "requires a subcommand"},
            {{"store", "frob"}, "\"frob\""},
            {{"store", "frob", "--store", "memory:"}, "\"frob\""}}) {
     const Parsed parsed = parse_with(arguments);
     EXPECT_EQ(parsed.code, kExitUsage);
-    for (const std::string& said : {word, std::string("check, migrate and reopen"), std::string("store --help")}) {
+    for (const std::string& said : {word, std::string("check, migrate or reopen"), std::string("store --help")}) {
       EXPECT_NE(parsed.text.find(said), std::string::npos) << parsed.text;
     }
   }
@@ -134,7 +134,7 @@ TEST(Config, RefusesWhatCannotBeMeant) {
       {{"--grpc", "0.0.0.0:7411"}, "--insecure-listen"},
       {{"--http", ":7410"}, "--insecure-listen"},
       {{"--http", "example.com:7410", "--token-file", token}, "TLS (--tls-cert"},
-      {{"--tls-cert", token}, "belong together"},
+      {{"--tls-cert", token}, "must be used together"},
       {{"--tls-cert", token, "--tls-key", token}, "not a certificate in PEM"},
       {{"--tls-cert", directory / "none", "--tls-key", token}, "No such file"},
       {{"--token-file", directory / "none"}, "No such file"},
@@ -146,7 +146,7 @@ TEST(Config, RefusesWhatCannotBeMeant) {
       {{"--token-file", directory.write("large", std::string(2 << 20, 'x'))}, "larger than 1 MiB"},
       {{"--config", directory / "none"}, "No such file"},
       {{"--config", directory.write("a.toml", "lease = ")}, "a.toml:1"},
-      {{"--config", directory.write("b.toml", "\nlaese = \"1s\"")}, "b.toml:2: laese is not a key"},
+      {{"--config", directory.write("b.toml", "\nlaese = \"1s\"")}, "b.toml:2: laese is not a valid key"},
       {{"--config", directory.write("c.toml", "lease = [\"1s\"]")}, "c.toml:1: lease must be"},
       {{"--config", directory.write("d.toml", "[lease]\nx = 1")}, "lease must be"},
       {{"--config", directory.write("e.toml", std::string("\xff\xfe\0\1", 4))}, "e.toml"},

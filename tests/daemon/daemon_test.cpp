@@ -116,7 +116,7 @@ TEST(Syzygyd, ReplaysWhatAFrozenTargetLeft) {
   EXPECT_NE(replayed.out.find("found now: a generation opened without its quorum"), std::string::npos);
   const Ended damaged = run(directory, {"--replay", directory.write("odd", "nonsense")});
   EXPECT_EQ(damaged.code, 65);
-  EXPECT_NE(damaged.err.find("no replay file"), std::string::npos) << damaged.err;
+  EXPECT_NE(damaged.err.find("not a syzygyd replay file"), std::string::npos) << damaged.err;
   EXPECT_EQ(run(directory, {"--replay", "/nowhere/at/all"}).code, 69);
 }
 
