@@ -1,4 +1,5 @@
-// adopt.cpp - changing the history by hand: adopting another tool's, accepting a changed file, settling begun steps.
+// adopt.cpp - manual changes to the history: adopting another tool's, accepting a changed file, and resolving
+// interrupted steps.
 #include <algorithm>
 #include <utility>
 
@@ -14,11 +15,11 @@ Error refused(std::string reason, std::string message) {
 }
 
 Error step_runs(const std::string& place, const std::string& what) {
-  return refused("STEP_RUNS", "A session still runs a step in " + place + ": " + what +
-                                  " when that has ended, if it is not in the history then.");
+  return refused("STEP_RUNS", "A migration is still running in " + place +
+                                  ". Wait for it to end; if it is not in the history then, " + what + " again.");
 }
 
-// The table that was read, where it is not kept.
+// Names the table that was read but will not be kept in sync.
 std::string only_readable(const std::vector<ForeignHistory>& foreign) {
   const auto is_read = [](const ForeignHistory& theirs) { return theirs.readable && theirs.refuses; };
   if (std::ranges::count_if(foreign, is_read) != 1) return "another tool's table";
@@ -38,7 +39,7 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
     auto snap = read_snapshot({});
     if (!snap) return std::unexpected(snap.error());
     if (!snap->begun.empty()) {
-      // A step outside a transaction holds no row that we wait for: only the lock of its session tells that it runs.
+      // A non-transactional step holds no row lock. Only its session lock shows that it is running.
       auto free = db_->step_lock_free(StepLock::kExclusive);
       if (!free) return std::unexpected(free.error());
       if (!*free) {
@@ -63,7 +64,7 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
       if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
       adoption.adopted.push_back(step.id);
     }
-    // A table that says something else (--at) is not this directory's, or is wrong: it is left alone.
+    // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
     const ForeignHistory* source =
         steps->empty() && at ? nullptr : that_says(snap->foreign, directory, adoption.adopted);
     adoption.from = at                  ? "--at " + at->value
@@ -86,14 +87,14 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
   return std::move(*outcome);
 }
 
-// A step outside a transaction whose end nobody knew, and that somebody has seen to be done. REQUIRES: the transaction
+// Records an interrupted non-transactional step that an operator has verified as complete. REQUIRES: the transaction
 // that holds the fence row; ends it.
 Sql<Result<Adoption>> GuardedTarget::adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
                                                  std::string_view who) {
   const bool up = direction == Direction::kUp;
   auto written = up ? ledger_.write_adopted(step, who) : ledger_.write_adopted_revert(step.id, who);
   if (!written) return std::unexpected(written.error());
-  auto logged = ledger_.write_audit({"adopt", step.id, "begun outside a transaction, and done after all",
+  auto logged = ledger_.write_audit({"adopt", step.id, "interrupted outside a transaction; verified as complete",
                                      std::string(who), "", Instant{}, snap.claim.token});
   if (!logged) return std::unexpected(logged.error());
   if (auto done = db_->commit(); !done) return std::unexpected(done.error());
@@ -103,7 +104,8 @@ Sql<Result<Adoption>> GuardedTarget::adopt_begun(const Snapshot& snap, const Kno
   return Result<Adoption>{std::move(adoption)};
 }
 
-// What another tool, whose table is kept, did since. REQUIRES: the transaction that holds the fence row; ends it.
+// Adopts what the other tool has done since its table was adopted. REQUIRES: the transaction that holds the fence row;
+// ends it.
 Sql<Result<Adoption>> GuardedTarget::adopt_more(const Snapshot& snap, const std::vector<KnownStep>& directory,
                                                 const std::optional<StepId>& at, std::string_view who) {
   const auto refuse = [&](Error error) {
@@ -116,12 +118,12 @@ Sql<Result<Adoption>> GuardedTarget::adopt_more(const Snapshot& snap, const std:
   const Drift drift =
       kept != snap.foreign.end() && kept->readable && !at ? drift_of(*kept, directory, applied) : Drift{};
   if (drift.empty()) {
-    return refuse(refused("HISTORY_NOT_EMPTY", describe() + " has a history of its own already (" +
-                                                   std::to_string(snap.applied.size()) + " steps, the last " +
+    return refuse(refused("HISTORY_NOT_EMPTY", describe() + " already has a Syzygy history (" +
+                                                   std::to_string(snap.applied.size()) + " steps, the latest " +
                                                    snap.applied.back().step.id.value +
                                                    "): there is nothing to adopt."));
   }
-  if (kept->dirty) return refuse(refused("FOREIGN_DIRTY", left_half_way(*kept) + ", and adopt again."));
+  if (kept->dirty) return refuse(refused("FOREIGN_DIRTY", dirty_history_message(*kept) + ", then rerun this command."));
   Adoption adoption;
   adoption.from = kept->tool + "'s " + kept->table;
   adoption.kept = true;
@@ -182,28 +184,29 @@ Sql<void> GuardedTarget::write_settled(const BegunStep& mark, std::string_view w
                                        Token token) {
   const std::string words = "settled by " + std::string(who) + ": " + std::string(reason);
   if (auto done = ledger_.write_begun_ended(mark.id, words); !done) return done;
-  // Whoever settled it has looked at all of it: it runs from its first statement.
+  // The operator has inspected the whole step, so the next run starts at its first statement.
   if (auto done = ledger_.write_reached(RunInfo{}, mark.id, ""); !done) return done;
   return ledger_.write_audit({"settle", mark.id,
                               "begun by round " + mark.round.value + " under token " +
-                                  std::to_string(mark.token.value) + ", not known to have ended; it may run again",
+                                  std::to_string(mark.token.value) + ", outcome unknown; it may run again",
                               std::string(who), std::string(reason), Instant{}, token});
 }
 
 Result<std::vector<BegunStep>> GuardedTarget::settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
                                                            std::string_view reason) {
   using Outcome = Result<std::vector<BegunStep>>;
-  auto outcome = reading<Outcome>("settle what was begun", [&]() -> Sql<Outcome> {
+  auto outcome = reading<Outcome>("resolve the interrupted step", [&]() -> Sql<Outcome> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
     if (!fence->has_value() || (*fence)->claim.token != run.token || (*fence)->claim.incarnation != run.incarnation) {
       db_->rollback();
-      return Outcome{std::unexpected(Error{ErrorCode::kAborted,
-                                           "CLAIM_LOST",
-                                           describe() + " was claimed by somebody else meanwhile; nothing was changed.",
-                                           {},
-                                           std::nullopt})};
+      return Outcome{std::unexpected(
+          Error{ErrorCode::kAborted,
+                "CLAIM_LOST",
+                describe() + " was claimed by another process; nothing was changed. Rerun this command.",
+                {},
+                std::nullopt})};
     }
     auto marks = ledger_.begun();
     if (!marks) return std::unexpected(marks.error());
@@ -233,9 +236,8 @@ Result<BegunStep> GuardedTarget::repair(const StepId& step, std::string_view who
       return Outcome{std::unexpected(std::move(why))};
     };
     const auto not_begun = [&] {
-      return refuse(refused("STEP_NOT_BEGUN", "No step " + step.value + " was begun outside a transaction in " +
-                                                  describe() +
-                                                  " without being known to have ended: there is nothing to repair."));
+      return refuse(refused("STEP_NOT_BEGUN", "Step " + step.value + " is not marked as interrupted in " + describe() +
+                                                  ": there is nothing to repair."));
     };
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());

@@ -51,7 +51,7 @@ struct ConnectionUnstable {
 };
 // A non-transactional step lost its connection and may be partly applied. An operator must resolve it.
 struct PartlyApplied {};
-// The database did not show the step's result. The next claim finds it out.
+// The step's result could not be read. The next claim determines it.
 struct Unsettled {
   std::optional<Error> why;  // nullopt: the run was stopped
 };

@@ -1,6 +1,5 @@
-// claim.cpp - taking the fence: claims, and break-glass runs. What waits here polls with short transactions: a claimer
-// that blocked would hold a snapshot, and the very step that it waits for (CREATE INDEX CONCURRENTLY) would wait for
-// it.
+// claim.cpp - takes the fence, for an election or a break-glass run. Every wait polls with short transactions: a
+// blocked claimer would hold a snapshot, and the step that it waits for (CREATE INDEX CONCURRENTLY) would wait for it.
 #include <utility>
 
 #include "applier/guarded_target.h"
@@ -9,32 +8,32 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr int kLossesMax = 5;  // connections that may break under one claim before it gives up
+constexpr int kLossesMax = 5;  // lost connections before a claim gives up
 
 std::string words_of(const std::optional<Blocker>& blocker) {
-  if (!blocker) return "a session that cannot be seen";
+  if (!blocker) return "an unidentified session";
   return blocker->session;
 }
 
 }  // namespace
 
-void GuardedTarget::tell_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy,
-                                 const OnProgress& progress, std::string& told) {
+void GuardedTarget::report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy,
+                                   const OnProgress& progress, std::string& told) {
   const std::string by =
       blocker && blocker->break_glass ? "blocked by a break-glass run: " : "blocked by the old applier: ";
   tell(progress, {.kind = Progress::Kind::kBlocked, .text = by + words_of(blocker), .blocker = blocker});
-  // A break-glass run was asked for by an operator, by name: only another operator ends it.
+  // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy != BlockedPolicy::kTerminate || !blocker || blocker->pid == 0 || blocker->break_glass) return;
   auto ended = db_->sessions()->terminate(blocker->pid);
-  std::string said = ended ? (*ended ? "told to end: " : "already gone: ") + blocker->session
-                           : "may not be told to end: " + ended.error().words;
+  std::string said = ended ? (*ended ? "terminated: " : "already ended: ") + blocker->session
+                           : "could not terminate the session: " + ended.error().words;
   if (said == told) return;
   told = said;
   tell(progress, {.kind = Progress::Kind::kTerminated, .text = std::move(said), .blocker = blocker});
 }
 
 Sql<GuardedTarget::TakenRow> GuardedTarget::take_row() {
-  const auto not_given = [&](Sql<std::optional<Blocker>> blocker) -> Sql<TakenRow> {
+  const auto blocked_by = [&](Sql<std::optional<Blocker>> blocker) -> Sql<TakenRow> {
     if (!blocker) return std::unexpected(blocker.error());
     return NotGiven{std::move(*blocker)};
   };
@@ -43,12 +42,12 @@ Sql<GuardedTarget::TakenRow> GuardedTarget::take_row() {
   if (fence && fence->has_value()) return std::move(**fence);
   db_->rollback();
   if (!fence) {
-    if (fence.error().kind == SqlError::Kind::kLockTimeout) return not_given(db_->writer());
+    if (fence.error().kind == SqlError::Kind::kLockTimeout) return blocked_by(db_->writer());
     return std::unexpected(fence.error());
   }
   return std::unexpected(SqlError{SqlError::Kind::kRefused,
                                   "the fence row of the application " + options_.application +
-                                      " is missing: the tables that Syzygy keeps there were removed",
+                                      " is missing, because Syzygy's tables were removed; rerun this command",
                                   "", 0});
 }
 
@@ -80,7 +79,7 @@ Sql<GuardedTarget::ClaimStep> GuardedTarget::try_claim(const ClaimRequest& reque
     db_->rollback();
     return fence.previous;
   }
-  // A fenced run needs no end of its own: the next claim is its end.
+  // A fenced run need not record its end: the next claim locks it out.
   const ClaimRow mine{request.token, request.incarnation, request.round, request.fenced, request.fenced};
   auto written = ledger_.write_claim(mine, fence.claim);
   if (written && fence.target.empty() && !options_.target.empty()) written = ledger_.write_target(options_.target);
@@ -99,11 +98,11 @@ Sql<GuardedTarget::ClaimStep> GuardedTarget::try_claim(const ClaimRequest& reque
 
 ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) {
   const Deadline deadline(request.wait_max);
-  std::optional<ClaimRow> previous;  // set once the token stands
+  std::optional<ClaimRow> previous;  // set once the token is committed
   std::string told;
   int losses = 0;
 
-  // One look at the database: a result, or who is in the way.
+  // One poll: a result, or the blocker.
   const auto look = [&]() -> Sql<std::variant<ClaimResult, NotGiven>> {
     if (!previous) {
       auto step = try_claim(request);
@@ -122,7 +121,7 @@ ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& 
     }
     auto snap = snapshot(request.round);
     if (!snap) return ClaimResult{snap.error()};
-    // Somebody may have claimed above us while we waited for the step lock.
+    // Another process may have claimed with a higher token while this one waited for the step lock.
     if (snap->claim.token != request.token || snap->claim.incarnation != request.incarnation) {
       return ClaimResult{ClaimRefused{snap->claim}};
     }
@@ -141,10 +140,10 @@ ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& 
       return std::move(*result);
     } else {
       const auto& blocker = std::get<NotGiven>(*seen).blocker;
-      // Another claimer's own poll holds the lock for a moment: no news for anybody.
+      // Another claimer's poll holds the lock only briefly, and is not reported.
       const bool somebody = blocker.has_value();
       if (deadline.over()) return ClaimBlocked{blocker.value_or(Blocker{}), previous.has_value()};
-      if (somebody) tell_blocked(blocker, request.policy, progress, told);
+      if (somebody) report_blocked(blocker, request.policy, progress, told);
     }
     if (deadline.over()) return ClaimBlocked{{}, previous.has_value()};
     Backoff around(options_.poll_interval, options_.poll_interval);
@@ -158,27 +157,27 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
   const Deadline deadline(request.wait_max);
   if (auto connected = db_->connect(); !connected) return connected.error();
   if (const std::string why = db_->why_no_step_lock(); !why.empty()) {
-    return Error{ErrorCode::kFailedPrecondition,
-                 "BREAK_GLASS_NEEDS_DIRECT_CONNECTION",
-                 "A break-glass run holds a lock of its session for the whole of it, and " + why +
-                     ". Give --database the server's own address, not the pooler's.",
-                 {},
-                 std::nullopt};
+    return Error{
+        ErrorCode::kFailedPrecondition,
+        "BREAK_GLASS_NEEDS_DIRECT_CONNECTION",
+        "A break-glass run needs a direct connection: " + why + ". Set --database to the server's own address.",
+        {},
+        std::nullopt};
   }
   std::string told;
   const auto give_up = [&](const SqlError& error) {
     db_->disconnect();
-    return BreakGlassResult{to_error(error, *db_, "begin the break-glass run")};
+    return BreakGlassResult{to_error(error, *db_, "start the break-glass run")};
   };
-  // Between two looks; nullopt: look again.
+  // Pauses between two polls. nullopt: poll again.
   const auto wait = [&](const std::optional<Blocker>& blocker) -> std::optional<BreakGlassResult> {
     if (deadline.over()) return BreakGlassResult{ClaimBlocked{blocker.value_or(Blocker{}), false}};
-    if (blocker) tell_blocked(blocker, request.policy, progress, told);
+    if (blocker) report_blocked(blocker, request.policy, progress, told);
     if (!pause(options_.poll_interval, stop)) return BreakGlassResult{ClaimCancelled{false}};
     return std::nullopt;
   };
 
-  // The lock before the claim: between the two nobody else can claim.
+  // The lock comes first, so that no other process can claim in between.
   for (;;) {
     auto held = db_->try_step_lock(StepLock::kExclusive);
     if (!held) return give_up(held.error());
@@ -188,11 +187,11 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
     if (auto over = wait(*holder)) return std::move(*over);
   }
   const auto let_go = [&](BreakGlassResult result) {
-    db_->disconnect();  // and the lock with it
+    db_->disconnect();  // releases the lock
     return result;
   };
 
-  std::optional<Deadline> old_run;  // when the unfenced run before counts as stopped
+  std::optional<Deadline> old_run;  // when the previous unfenced run counts as stopped
   for (;;) {
     auto taken = take_row();
     if (!taken) {
@@ -214,10 +213,10 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
       if (!old_run->over()) {
         db_->rollback();
         tell(progress, {.kind = Progress::Kind::kBlocked,
-                        .text = "the run before (token " + std::to_string(fence.claim.token.value) +
-                                ") was not fenced and is not known to have ended: waiting " +
+                        .text = "the previous run (token " + std::to_string(fence.claim.token.value) +
+                                ") was unfenced and may still be running; waiting " +
                                 std::to_string(std::chrono::ceil<std::chrono::seconds>(request.unfenced_wait).count()) +
-                                " s in all (or --attest-stopped)",
+                                " s (--attest-stopped skips this)",
                         .blocker = std::nullopt});
         if (!pause(std::min(options_.poll_interval, old_run->left() + Duration{1}), stop)) {
           return let_go(ClaimCancelled{false});
@@ -225,7 +224,7 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
         continue;
       }
     }
-    // A lost store may have granted tokens that nobody claimed yet: leap over them.
+    // A lost store may have granted tokens that were never claimed. Skip past them.
     const Token token{fence.claim.token.value + kBreakGlassLeap};
     const ClaimRow mine{token, request.incarnation, request.round, true, true};
     auto written = ledger_.write_claim(mine, fence.claim);
@@ -234,7 +233,7 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
       written = ledger_.write_audit({"break-glass", StepId{},
                                      "round " + request.round.value + ", above token " +
                                          std::to_string(fence.claim.token.value) +
-                                         (request.attest_stopped ? ", the run before attested as stopped" : ""),
+                                         (request.attest_stopped ? ", previous run attested as stopped" : ""),
                                      request.who, request.reason, Instant{}, token});
     }
     if (written) {

@@ -50,9 +50,9 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
   if (plan.opaque) {
     if (!ran_before) return SuffixLeft{0};
     if (plan.on_applier_lost != OnApplierLost::kRetry) {
-      return CannotJudge{"what an opaque plan has done cannot be read from the target"};
+      return CannotJudge{"the result of a wrapped command cannot be read from the database"};
     }
-    if (!last_run.ended) return CannotJudge{"the sessions of the run before are not seen to be gone"};
+    if (!last_run.ended) return CannotJudge{"the previous run may still have database sessions"};
     return SuffixLeft{0};
   }
 
@@ -66,10 +66,10 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
     const AppliedRow* row = applied(snapshot, step.id);
     const bool stands = (row != nullptr) == (step.direction == Direction::kUp);
     if (!stands) {
-      // Whoever began it: a round that the store has lost may have died in the middle.
+      // The mark of any round counts: a round that the store has lost may have been interrupted.
       if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
-      // A mark with words has ended, in an error or by an operator's word. This round continues only after a stop:
-      // a failed statement would fail again, and starting over could repeat committed ones.
+      // A mark with a message has ended, by an error or an operator's decision. This round resumes only after a stop: a
+      // failed statement would fail again, and starting over could repeat committed ones.
       const BegunStep* mark = begun(snapshot, step.id);
       if (mark != nullptr && mark->round == round && !step.atomic && mark->ended != kResumable) suffix = false;
       if (!first_left) first_left = i;
@@ -81,21 +81,20 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
     if (row != nullptr && row->round == round) by_this_round.push_back(step.id);
     if (row != nullptr && !row->step.content.empty() && row->step.content != step.content) {
       return OtherLeft{by_this_round,
-                       "step " + step.id.value +
-                           " is applied, but with other content than this round's plan holds (checksum " +
+                       "step " + step.id.value + " is applied, but its checksum differs from this round's plan ( " +
                            row->step.content.substr(0, 12) + ", not " + step.content.substr(0, 12) + ")"};
     }
   }
-  // A step that was reverted leaves no row that names the round: all that stands undone is its doing or another's.
+  // A reverted step leaves no row that names the round, so every reverted step is attributed to this one.
   if (!plan.steps.empty() && plan.steps.front().direction == Direction::kDown) by_this_round = done;
 
   if (!first_left) return NothingLeft{};
   if (!suffix) {
-    return OtherLeft{by_this_round, "of this round's plan " + listed(done) + " is done and stays; " + listed(left) +
-                                        " is not, and is no plain rest of it to go on with"};
+    return OtherLeft{by_this_round, "this round's plan cannot be resumed (done: " + listed(done) +
+                                        "; not done: " + listed(left) + ")"};
   }
   if (ran_before && !last_run.fenced && !last_run.ended) {
-    return CannotJudge{"the run before was not fenced, and is not known to have ended"};
+    return CannotJudge{"the previous run was unfenced and may still be running"};
   }
   return SuffixLeft{*first_left};
 }

@@ -1,7 +1,7 @@
-// compare.h - "Applier lost" (PROTOCOL.md): what becomes of a round, from its plan and what the target shows.
+// compare.h - decides the result of a round from its plan and the target's history ("Applier lost" in PROTOCOL.md).
 //
-// Pure. REQUIRES: the snapshot that a completed claim gave, asked for this very round. It compares *the round's* steps
-// with the target's history, never the claimer's own pending ones.
+// Pure. REQUIRES: the snapshot of a completed claim for this round. It compares the round's steps with the history,
+// never the claimer's own pending steps.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 
 namespace syzygy::migration {
 
-// This round's outcome stands in the target: it wins, whatever is pending now.
+// The target records this round's outcome, which takes precedence over whatever is pending now.
 struct OutcomeInTarget {
   Outcome outcome = Outcome::kSucceeded;
   friend bool operator==(const OutcomeInTarget&, const OutcomeInTarget&) = default;
@@ -23,24 +23,23 @@ struct OutcomeInTarget {
 struct NothingLeft {
   friend bool operator==(const NothingLeft&, const NothingLeft&) = default;
 };
-// steps[from..] are left and may be applied: the whole plan where from is 0.
+// steps[from..] are pending and may be applied.
 struct SuffixLeft {
   std::size_t from = 0;
   friend bool operator==(const SuffixLeft&, const SuffixLeft&) = default;
 };
-// INDETERMINATE: the step was begun outside a transaction, by this round or by one that is lost, and nobody knows how
-// far it came.
+// INDETERMINATE: this round or a lost one started the step outside a transaction, and its outcome is unknown.
 struct BegunUnfinished {
   StepId step;
   RoundId by;
   friend bool operator==(const BegunUnfinished&, const BegunUnfinished&) = default;
 };
-// INDETERMINATE: the run before was unfenced and is not known to have ended, or the plan is opaque.
+// INDETERMINATE: the previous run was unfenced and may still be running, or the plan is opaque.
 struct CannotJudge {
   std::string why;
   friend bool operator==(const CannotJudge&, const CannotJudge&) = default;
 };
-// FAILED where the round has been APPLYING, SUPERSEDED where it has not: `why` says what was committed and stays.
+// FAILED if the round has reached APPLYING, otherwise SUPERSEDED. `why` says what was committed.
 struct OtherLeft {
   std::vector<StepId> committed;  // by this round
   std::string why;
@@ -49,14 +48,14 @@ struct OtherLeft {
 
 using Comparison = std::variant<OutcomeInTarget, NothingLeft, SuffixLeft, BegunUnfinished, CannotJudge, OtherLeft>;
 
-// The mark of that step, where it was begun outside a transaction and nobody knows how far it came; else null.
+// The step's mark, if it was started outside a transaction and its outcome is unknown; otherwise null.
 const BegunStep* unfinished(const Snapshot& snapshot, const StepId& id);
 
-// The first step of the plan that does not stand in the history: an up that is not applied, or with other content, or a
-// down whose up is still there. nullopt: everything does. Of an opaque plan nobody can tell.
+// The first step that the history lacks: an up that is not applied or has another checksum, or a down whose up is still
+// applied. nullopt if there is none, or if the plan is opaque.
 std::optional<StepId> first_missing(const Plan& plan, const Snapshot& snapshot);
 
-// `last_run`: the claim before this one (Claimed::previous); only one of this same round says something about it.
+// `last_run` is the previous claim (Claimed::previous). It matters only if it belongs to the same round.
 Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snapshot, const ClaimRow& last_run);
 
 }  // namespace syzygy::migration

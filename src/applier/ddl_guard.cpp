@@ -8,29 +8,27 @@ namespace syzygy::migration {
 Result<std::string> GuardedTarget::ddl_guard_script(const DdlGuard& guard) {
   if (const DdlGuarding* guarding = db_->ddl_guarding()) return guarding->install_script(guard);
   return failure(ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
-                 describe() + " has no event triggers: only PostgreSQL can look at the token of a wrapped tool.");
+                 describe() + " has no event triggers. The DDL guard requires PostgreSQL.");
 }
 
 Result<DdlGuard> GuardedTarget::ddl_guard() {
   if (db_->ddl_guarding() == nullptr) return DdlGuard{};
-  return reading<DdlGuard>("look for the guard of DDL", [&] { return db_->ddl_guarding()->read_guard(); });
+  return reading<DdlGuard>("read the DDL guard", [&] { return db_->ddl_guarding()->read_guard(); });
 }
 
 Result<void> GuardedTarget::change_ddl_guard(const std::string& script, const AuditEntry& entry) {
   std::optional<Error> refused;
-  auto done = reading<bool>("change the guard of DDL", [&]() -> Sql<bool> {
+  auto done = reading<bool>("change the DDL guard", [&]() -> Sql<bool> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
     if (auto run = db_->ddl_guarding()->run_script(script); !run) {
       if (run.error().kind != SqlError::Kind::kRights) return std::unexpected(run.error());
-      refused =
-          Error{ErrorCode::kPermissionDenied,
-                "GUARD_NEEDS_SUPERUSER",
-                describe() + ": this role may not make or remove an event trigger, only a superuser may (" +
-                    run.error().words +
-                    "). Give --database a superuser's URL, or let a superuser run what this prints: syzygy guard " +
-                    "install --print.",
-                {},
-                std::nullopt};
+      refused = Error{ErrorCode::kPermissionDenied,
+                      "GUARD_NEEDS_SUPERUSER",
+                      describe() + ": only a superuser can create or drop an event trigger (" + run.error().words +
+                          "). Set --database to a superuser's URL, or have a superuser run the output of: syzygy guard "
+                          "install --print.",
+                      {},
+                      std::nullopt};
       db_->rollback();
       return false;
     }

@@ -13,24 +13,21 @@ constexpr std::string_view kRaised = "P0001";  // by a trigger
 std::string words_of(Left left, const std::string& step) {
   switch (left) {
     case Left::kNothing:
-      return "Nothing of this step is left in the database: its transaction was rolled back. Mend the cause and run "
-             "the same command again.";
+      return "The migration was rolled back. Fix the error and rerun the command.";
     case Left::kSome:
-      return "What ran of this step before stays in the database, for no transaction held all of it. Look at it, undo "
-             "or finish it by hand where needed, mend the cause, and run the same command again.";
-    case Left::kGoesOn:
-      return "What ran of this step before stays in the database, and the next run goes on behind it: mend the cause "
-             "and run the same command again.";
-    case Left::kNobodyKnows:
+      return "The migration is partly applied, because it did not run in one transaction. Inspect the database, undo "
+             "or complete the changes where needed, fix the error, and rerun the command.";
+    case Left::kResumes:
+      return "The migration is partly applied, and the next run resumes it. Fix the error and rerun the command.";
+    case Left::kUnknownPart:
       break;
   }
-  return "This statement commits as it goes. A part of it stays in the database, and nobody knows how much, so that it "
-         "is not run again by itself. Look at the database, then run syzygy resolve; without a daemon, syzygy history "
-         "adopt --at " +
-         step + " if it is done, or syzygy history repair " + step + " if it may run again.";
+  return "The statement committed an unknown part of its work, so it is not retried automatically. Inspect the "
+         "database, then run syzygy resolve. Without a daemon, run syzygy history adopt --at " +
+         step + " if the migration is complete, or syzygy history repair " + step + " if it is safe to repeat.";
 }
 
-// For a migration that names the history table of its own tool, in a database that the tool never saw.
+// Advice for a migration that refers to its tool's history table, in a database where that tool never ran.
 std::string how_to_make_history_table(const SqlError& error) {
   struct Table {
     std::string_view tool, name, rest;
@@ -53,8 +50,7 @@ std::string how_to_make_history_table(const SqlError& error) {
     const std::size_t at = error.words.find(name);
     if (at == std::string::npos || (at > 0 && error.words[at - 1] == '_')) continue;
     advice.append(advice.empty() ? "" : "\n").append(tool);
-    advice.append(
-        " makes this table before the first migration. Make it, and run the same command again: CREATE TABLE ");
+    advice.append(" creates this table before the first migration. Create it, then rerun the command: CREATE TABLE ");
     advice.append(name).append(" ").append(rest).append(";");
   }
   return advice;
@@ -71,20 +67,20 @@ GuardedTarget::Refused GuardedTarget::refusal(SqlError error, std::optional<std:
       refused.statement = refused.error.origin->statement;
       break;
     case Origin::Part::kBegin:
-      refused.what = "the begin";
+      refused.what = "the BEGIN";
       break;
     case Origin::Part::kCondition:
     case Origin::Part::kHistory:
     case Origin::Part::kOtherHistory:
-      refused.what = "the history";
+      refused.what = "the history update";
       break;
     case Origin::Part::kCommit:
       refused.what = "the COMMIT";
       break;
     case Origin::Part::kStepEnd:
-      refused.what = "the end";
+      refused.what = "the final check";
       if (refused.error.kind != SqlError::Kind::kRefused) break;
-      refused.error.words = "the step's statements ended the transaction that guards them, or ran CLOSE ALL";
+      refused.error.words = "the migration ended its own transaction, or ran CLOSE ALL";
       refused.committed = true;
       break;
   }
@@ -108,8 +104,8 @@ ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& 
   failed.words = error.words;
   failed.sql_state = error.state;
   failed.nothing_left = nothing_left;
-  failed.unfinished = left == Left::kNobodyKnows;
-  // The database's own sentence first: it is what people look for, and know.
+  failed.unfinished = left == Left::kUnknownPart;
+  // The database's message comes first, because users recognise it and search for it.
   failed.message = step.file;
   std::string advice;
   if (refused.statement.has_value()) {
@@ -117,14 +113,15 @@ ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& 
     failed.line = statement.place.line + (error.line == 0 ? 0 : error.line - 1);
     failed.statement = statement.text;
     failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + describe() +
-                      " refuses this statement of step " + step.step.id.value + ": " + one_shown_line(failed.statement);
+                      " rejected this statement of step " + step.step.id.value + ": " +
+                      one_shown_line(failed.statement);
     if (*refused.statement < step.meanings.size()) {
       advice = db_->advice(error, step.meanings[*refused.statement], step.step.atomic);
     }
     if (std::string how = how_to_make_history_table(error); !how.empty()) advice = std::move(how);
   } else {
     failed.message +=
-        ": " + error.words + "\n" + describe() + " refuses " + refused.what + " of step " + step.step.id.value;
+        ": " + error.words + "\n" + describe() + " rejected " + refused.what + " of step " + step.step.id.value;
     advice = db_->advice(error);
     const auto kept = kept_ ? kept_table(kept_->table) : std::nullopt;
     if (kept && error.origin && error.origin->part == Origin::Part::kOtherHistory && error.state == kRaised) {

@@ -11,7 +11,7 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr Duration kYoung{60'000};  // PostgreSQL writes its log within a second; the clocks may be apart
+constexpr Duration kYoung{60'000};  // PostgreSQL flushes its WAL within a second; allows for clock skew
 
 }  // namespace
 
@@ -29,7 +29,7 @@ Result<Identity> GuardedTarget::identity() {
     return ledger_.fence();
   });
   if (!fence) return std::unexpected(fence.error());
-  auto identity = look_where();
+  auto identity = read_identity();
   if (identity && fence->has_value() && !is_copied((*fence)->id, *identity)) {
     identity->id = (*fence)->id;
     identity->target = (*fence)->target;
@@ -37,7 +37,7 @@ Result<Identity> GuardedTarget::identity() {
   return identity;
 }
 
-Result<Identity> GuardedTarget::look_where() {
+Result<Identity> GuardedTarget::read_identity() {
   if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
   auto here = db_->identity();
   if (here) here_ = *here;
@@ -45,7 +45,7 @@ Result<Identity> GuardedTarget::look_where() {
 }
 
 Result<Identity> GuardedTarget::identity(const Snapshot& seen) {
-  auto identity = look_where();
+  auto identity = read_identity();
   if (identity) {
     identity->id = seen.id;
     identity->target = seen.target;
@@ -62,7 +62,7 @@ Result<Target::Fencing> GuardedTarget::fencing() {
 Result<void> GuardedTarget::prepare() {
   const Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
   for (;;) {
-    auto here = look_where();
+    auto here = read_identity();
     if (!here) return std::unexpected(here.error());
     auto stands = reading<bool>("prepare the fence", [&]() -> Sql<bool> {
       auto version = ledger_.version();
@@ -76,9 +76,9 @@ Result<void> GuardedTarget::prepare() {
       }
       auto prepared = ledger_.prepare(*here);
       if (prepared) return prepared;
-      // A lock that is not given, or an object that another process has just made: look again.
+      // After a lock timeout, or if another process has just created the object, check again.
       if (prepared.error().kind == SqlError::Kind::kLockTimeout) return false;
-      // Who may only read can vote all the same, and what it reads is read as that of a copy.
+      // A read-only role can still vote. Its snapshots treat the database as a copy.
       if (copied &&
           (prepared.error().kind == SqlError::Kind::kRights || prepared.error().kind == SqlError::Kind::kReadOnly)) {
         return true;
@@ -90,9 +90,8 @@ Result<void> GuardedTarget::prepare() {
     if (deadline.over()) {
       return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
                      describe() +
-                         ": the tables that Syzygy keeps there are to be created or brought up to date, and another "
-                         "session (an apply that runs, or another process that is at it) has held them for too long. "
-                         "Wait for its end, or look for its session, and try again.");
+                         ": timed out waiting for a lock to create or upgrade Syzygy's tables. Another migration or "
+                         "Syzygy process holds it. Wait for that session to end, then rerun this command.");
     }
     static_cast<void>(pause(std::chrono::milliseconds(20), {}));
   }
@@ -100,10 +99,10 @@ Result<void> GuardedTarget::prepare() {
 
 Result<void> GuardedTarget::bind() {
   if (options_.target.empty()) return {};
-  auto bears = reading<std::string>("write the target's name into the fence", [&]() -> Sql<std::string> {
+  auto bears = reading<std::string>("record the target name", [&]() -> Sql<std::string> {
     auto fence = ledger_.fence();
     if (!fence) return std::unexpected(fence.error());
-    if (fence->has_value() && is_copied((*fence)->id, here_)) return "";  // and this role may not write that down
+    if (fence->has_value() && is_copied((*fence)->id, here_)) return "";  // this role may not record the copy
     if (!fence->has_value() || !(*fence)->target.empty()) return fence->has_value() ? (*fence)->target : "";
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
     fence = ledger_.lock_fence(false);
@@ -122,7 +121,7 @@ Result<void> GuardedTarget::bind() {
 }
 
 Result<std::string> GuardedTarget::rebind(std::string_view who, std::string_view reason) {
-  return reading<std::string>("write the target's name into the fence", [&]() -> Sql<std::string> {
+  return reading<std::string>("record the target name", [&]() -> Sql<std::string> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
@@ -131,8 +130,8 @@ Result<std::string> GuardedTarget::rebind(std::string_view who, std::string_view
     }
     std::string stood = (*fence)->target;
     auto written = ledger_.write_target(options_.target);
-    // Whoever granted the token of the last claim did so for another name, or another database: the record of this one
-    // does not know it, and would take it for lost. Only a run that no fence guards may still be going on.
+    // The last token was granted for another name or database. This target's record does not know it, and would
+    // conclude that the store had lost data. Only an unfenced run can still be active.
     const bool over = (*fence)->claim.fenced || (*fence)->claim.ended;
     if (written && over) written = ledger_.forget_claims();
     if (written) written = ledger_.write_schema(who);
@@ -151,7 +150,7 @@ Sql<std::optional<Beginning>> GuardedTarget::read_beginning(const Snapshot& seen
   const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == Outcome::kSucceeded;
   if (seen.adopted || succeeded) return std::nullopt;
   if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
-    auto goes_on = ledger_.first_deployment_goes_on();
+    auto goes_on = ledger_.first_deployment_in_progress();
     if (!goes_on) return std::unexpected(goes_on.error());
     return *goes_on ? std::optional(Beginning{true, {}}) : std::nullopt;
   }
@@ -207,15 +206,15 @@ Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
 
 Result<Snapshot> GuardedTarget::snapshot(const RoundId& round) {
   return reading<Snapshot>("read the history", [&]() -> Sql<Snapshot> {
-    // On this very session, and outside of the transaction, which a refusal would end.
-    if (auto here = look_where(); !here) {
+    // On this session, and outside the transaction, which an error would abort.
+    if (auto here = read_identity(); !here) {
       const auto kind = db_->connected() ? SqlError::Kind::kRefused : SqlError::Kind::kLost;
       return std::unexpected(SqlError{kind, here.error().message, "", 0});
     }
     if (auto begun = db_->begin_read(); !begun) return std::unexpected(begun.error());
     auto snap = read_snapshot(round);
     if (!snap) return snap;
-    // What is read here may be the success that somebody is told, and the server may still lose a commit this young.
+    // The caller may report success from this snapshot, and the server can still lose a recent commit.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
     const auto young = [now](const AppliedRow& row) { return row.at + kYoung > now; };
@@ -235,7 +234,7 @@ Result<std::vector<HistoryEntry>> GuardedTarget::history() {
 }
 
 Result<std::vector<AuditEntry>> GuardedTarget::audit() {
-  return reading<std::vector<AuditEntry>>("read the log", [&]() -> Sql<std::vector<AuditEntry>> {
+  return reading<std::vector<AuditEntry>>("read the audit log", [&]() -> Sql<std::vector<AuditEntry>> {
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());
     if (*version == 0) return std::vector<AuditEntry>{};
@@ -248,7 +247,7 @@ Result<void> GuardedTarget::await_replicas(const OnProgress& progress, std::stop
 }
 
 Result<bool> GuardedTarget::mark_ended(Token token, const IncarnationId& incarnation) {
-  return reading<bool>("note the end of the run", [&]() -> Sql<bool> {
+  return reading<bool>("record the end of the run", [&]() -> Sql<bool> {
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
     auto fence = ledger_.lock_fence(false);
     if (!fence) return std::unexpected(fence.error());
@@ -272,9 +271,8 @@ Result<std::vector<std::pair<std::string, std::string>>> GuardedTarget::exec_env
 }
 
 Result<SessionsLeft> GuardedTarget::sessions_of(const RunInfo& run) {
-  if (db_->sessions() == nullptr)
-    return SessionsLeft{false, {}, describe() + " has no sessions that could be looked at"};
-  return reading<SessionsLeft>("look for sessions of the wrapped tool",
+  if (db_->sessions() == nullptr) return SessionsLeft{false, {}, describe() + " has no server sessions to inspect"};
+  return reading<SessionsLeft>("list the sessions of the wrapped tool",
                                [&] { return db_->sessions()->sessions_named(session_name(run.round, run.token)); });
 }
 
@@ -286,11 +284,11 @@ Result<SessionsLeft> GuardedTarget::end_sessions_of(const RunInfo& run, Duration
     std::string refused;
     for (const int pid : left->pids) {
       auto told = db_->sessions()->terminate(pid);
-      // One that ended between the look and this call is what we want; a missing right is not.
+      // A session that has ended meanwhile is fine; a missing privilege is not.
       if (!told && told.error().kind == SqlError::Kind::kRights) refused = told.error().words;
     }
     if (deadline.over()) {
-      left->why = refused.empty() ? "they were told to end, and have not yet" : refused;
+      left->why = refused.empty() ? "they were terminated, but have not exited yet" : refused;
       return left;
     }
     static_cast<void>(pause(std::chrono::milliseconds(50), {}));
@@ -301,7 +299,7 @@ std::vector<Finding> GuardedTarget::diagnose() {
   if (auto connected = db_->connect(); !connected) {
     return {{"database", false, connected.error().message, "psql \"$SYZYGY_DATABASE\" -c 'select 1'"}};
   }
-  std::vector<Finding> findings = {{"database", true, describe() + " answers", ""}};
+  std::vector<Finding> findings = {{"database", true, describe() + " is reachable", ""}};
   for (Finding& finding : db_->diagnose()) findings.push_back(std::move(finding));
   for (Finding& finding : replicas_.diagnose(*db_)) findings.push_back(std::move(finding));
   auto snap = snapshot({});
@@ -315,8 +313,8 @@ std::vector<Finding> GuardedTarget::diagnose() {
   } else {
     std::string seen;
     for (const ForeignHistory& history : snap->foreign) {
-      seen += (seen.empty() ? "" : ", ") + history.tool + "'s " + history.table +
-              (history.kept ? " (kept together with Syzygy's)" : "");
+      seen +=
+          (seen.empty() ? "" : ", ") + history.tool + "'s " + history.table + (history.kept ? " (kept in sync)" : "");
     }
     if (const std::string stays = kept_table_stays(*snap); !stays.empty()) seen += "; " + stays;
     findings.push_back({"other tools' history", true, seen.empty() ? "none" : seen, ""});
@@ -324,31 +322,31 @@ std::vector<Finding> GuardedTarget::diagnose() {
   if (auto other = refuses_other_name(describe(), options_, snap->target)) {
     findings.push_back({"target's name", false, other->message, "syzygy doctor --target " + snap->target});
   } else if (!snap->target.empty()) {
-    findings.push_back({"target's name", true, "the fence row says " + snap->target, ""});
+    findings.push_back({"target's name", true, "the database is bound to the target " + snap->target, ""});
   }
   if (auto other = refuses_other_schema(describe(), options_, *snap))
     findings.push_back({"schema", false, other->message, ""});
   if (const auto guard = ddl_guard(); guard && guard->mode != DdlGuard::Mode::kNone) {
     findings.push_back({"guard of DDL", guard->enabled,
                         guard->enabled ? "installed, mode " + std::string(to_string(guard->mode))
-                                       : "the event trigger is there, and is disabled: it refuses nothing",
+                                       : "the event trigger is disabled, so DDL is not checked",
                         guard->enabled ? "" : "syzygy guard install --database URL   # as a superuser"});
   }
   if (!snap->claim.ended) {
     findings.push_back({"last run", false,
                         "the last run (token " + std::to_string(snap->claim.token.value) + ", round " +
-                            snap->claim.round.value + ") was not fenced, and its end was never confirmed",
+                            snap->claim.round.value + ") was unfenced, and its end was never confirmed",
                         "syzygy status"});
   }
   for (const BegunStep& begun : snap->begun) {
     if (begun.round.value.empty()) {
-      findings.push_back({"unfinished step", true, "step " + begun.id.value + " is " + begun.ended, ""});
+      findings.push_back({"unfinished step", true, "step " + begun.id.value + ": " + begun.ended, ""});
       continue;
     }
     findings.push_back({"unfinished step", false,
                         begun.ended.empty() ? left_unfinished(begun)
                                             : "step " + begun.id.value + " runs outside a transaction; round " +
-                                                  begun.round.value + " began it, and it ended: " + begun.ended,
+                                                  begun.round.value + " started it, and it ended: " + begun.ended,
                         "syzygy status"});
   }
   return findings;

@@ -26,19 +26,19 @@ namespace syzygy::migration {
 
 inline constexpr const char* kStopped = "stopped";  // before a statement was sent
 
-// What stays in the database of a step that failed.
+// What a failed step leaves in the database.
 enum class Left : std::uint8_t {
   kNothing,
-  kSome,         // and the next run begins with the first statement
-  kGoesOn,       // and the next run goes on behind it
-  kNobodyKnows,  // a statement commits as it goes
+  kSome,         // some statements; the next run starts at the first
+  kResumes,      // some statements; the next run resumes after them
+  kUnknownPart,  // a statement has committed an unknown part of its work
 };
 
-// Is a statement stopped for those who wait behind it?
-enum class GivesWay : std::uint8_t {
+// Whether a statement is cancelled in favour of the sessions that it blocks.
+enum class YieldPolicy : std::uint8_t {
   kNever,
-  kToThoseBehind,  // after --yield-after
-  kWhileItWaits,   // for a lock itself, after --lock-timeout
+  kToBlockedSessions,  // after --yield-after
+  kWhileWaiting,       // for a lock itself, after --lock-timeout
 };
 
 class GuardedTarget final : public Target {
@@ -84,16 +84,16 @@ class GuardedTarget final : public Target {
   std::vector<Finding> diagnose() override;
 
  private:
-  Result<Identity> look_where();  // and keeps it for those who are in a transaction
+  Result<Identity> read_identity();  // also caches it, for use inside a transaction
   // Runs `script` and writes the audit row, in one transaction.
   Result<void> change_ddl_guard(const std::string& script, const AuditEntry& entry);
 
-  // Runs `call` on a session; once more on a new one where an idle session turns out to have died meanwhile, and again
-  // while a lock is not given. Only for calls that may be repeated.
+  // Runs `call`, which must be repeatable. Retries it after a lock timeout, and once on a new session if the idle one
+  // has died.
   template <class T>
   Result<T> reading(std::string_view doing, const std::function<Sql<T>()>& call);
   Sql<Snapshot> read_snapshot(const RoundId& round);  // REQUIRES: a transaction
-  Sql<Snapshot> read_history(const RoundId& round);   // all of it but `beginning`
+  Sql<Snapshot> read_history(const RoundId& round);   // everything except `beginning`
   Sql<std::optional<Beginning>> read_beginning(const Snapshot& seen);
   Sql<void> write_settled(const BegunStep& mark, std::string_view who, std::string_view reason, Token token);
   Sql<Result<Adoption>> adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
@@ -102,7 +102,7 @@ class GuardedTarget final : public Target {
                                    const std::optional<StepId>& at, std::string_view who);
 
   // ---- claim.cpp
-  struct NotGiven {  // somebody is in the way; nothing is held
+  struct NotGiven {  // by another session; nothing is held
     std::optional<Blocker> blocker;
   };
   using TakenRow = std::variant<Ledger::Fence, NotGiven>;
@@ -117,8 +117,8 @@ class GuardedTarget final : public Target {
   using ClaimStep =
       std::variant<ClaimRow, Refusal, NotGiven, OtherName>;  // ClaimRow: committed; the claim before this one
   Sql<ClaimStep> try_claim(const ClaimRequest& request);
-  void tell_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy, const OnProgress& progress,
-                    std::string& told);
+  void report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy, const OnProgress& progress,
+                      std::string& told);
 
   // ---- types of the step code
   // The arguments of apply_step().
@@ -140,7 +140,7 @@ class GuardedTarget final : public Target {
   using Ended = std::optional<ApplyResult>;
   // What proves that no other applier has taken over. Under the step lock, a lost session cannot be replaced.
   enum class Guard : std::uint8_t { kClaim, kClaimAndStepLock, kStepLock };
-  // How a transaction, or a statement outside one, waits for its locks, over all its attempts.
+  // The lock waits of a transaction, or of a statement outside one, over all its attempts.
   struct Waiting {
     Waiting(const TargetOptions& options, LockRequest locks);
     [[nodiscard]] std::span<const FoundLock> found_for(std::size_t wanted) const;
@@ -153,7 +153,7 @@ class GuardedTarget final : public Target {
       bool holds_locks = false;  // strong ones
     };
 
-    LockRequest request;               // empty: the statements lock without looking first
+    LockRequest request;               // empty: the statements lock without a prior check
     std::vector<FoundLock> found;      // by the last survey
     std::vector<std::size_t> refused;  // indexes in `request`, the most recently refused first
     Attempt attempt;
@@ -161,7 +161,7 @@ class GuardedTarget final : public Target {
     bool costly = false;      // an attempt has worked for longer than the lock timeout before it was refused
     Approach approach;
     Steady::time_point began = Steady::now();
-    Duration wait;        // for locks that others would wait behind
+    Duration wait;        // for locks that would block other sessions
     Duration limit;       // for the lock that was refused last
     int attempts = 0;     // that were refused a lock
     Duration endured{0};  // the total wait, without the time in which statements ran
@@ -180,7 +180,7 @@ class GuardedTarget final : public Target {
     Waiting* waiting = nullptr;                           // for the locks of the step's own statements
     std::optional<std::size_t> statement = std::nullopt;  // of the step, that its own queries work for
     std::string what = "COMMIT";                          // shown while it runs
-    GivesWay gives_way = GivesWay::kNever;
+    YieldPolicy gives_way = YieldPolicy::kNever;
     bool announces = false;  // its statements are the step's, and are reported as they start
     bool flushes = true;
     std::vector<Submitted> prelude = {};
@@ -200,7 +200,7 @@ class GuardedTarget final : public Target {
   }
 
   // ---- transaction.cpp
-  // Runs `body` under the guard, and again while a lock is refused. nullopt: committed.
+  // Runs `body` under the guard, and retries it after a lock timeout. nullopt: committed.
   Ended in_transaction(const Context& context, const Transaction& transaction, const Body& body);
   Sql<void> one_attempt(const Context& context, const Transaction& transaction, const RunOptions& waits,
                         const Body& body);
@@ -220,15 +220,15 @@ class GuardedTarget final : public Target {
   // That pause. False: stopped, or the total wait is over.
   bool wait_for_lock(const Refused& refused, const PlannedStep& step, Waiting& waiting, const OnProgress& progress,
                      const std::stop_token& stop);
-  void end_of_patience(Refused& refused, const PlannedStep& step, const Waiting& waiting);
+  void explain_lock_timeout(Refused& refused, const PlannedStep& step, const Waiting& waiting);
   std::optional<Blocker> holder(const Refused& refused, const PlannedStep& step);
   [[nodiscard]] Duration pause_between_lines(const Waiting& waiting) const;
   [[nodiscard]] std::string time_left(const Waiting& waiting) const;
-  [[nodiscard]] bool out_of_patience(const Waiting& waiting) const;
+  [[nodiscard]] bool lock_wait_exhausted(const Waiting& waiting) const;
 
   // ---- progress.cpp
   // Reports on `what` while it runs. With an `attempt`, also reports each statement of the step as it starts.
-  RunOptions run_options(const Context& context, std::string what, GivesWay gives_way, int attempt = 0);
+  RunOptions run_options(const Context& context, std::string what, YieldPolicy gives_way, int attempt = 0);
   void warn_once(const OnProgress& progress, const std::string& warning);
 
   // ---- failure.cpp
@@ -244,11 +244,12 @@ class GuardedTarget final : public Target {
   Sql<void> warn_of_hidden_rows(const Context& context, std::size_t index, const RunOptions& waits);
 
   // ---- steps/non_transactional.cpp
-  ApplyResult apply_outside(const Context& context);
+  ApplyResult apply_non_transactional(const Context& context);
   // REQUIRES: the step lock, if `fenced`.
   ApplyResult run_outside(const Context& context, bool fenced);
-  // `finished`: so many statements are known to be committed.
-  std::expected<void, Refused> statements_outside(const Context& context, std::size_t from, std::size_t& finished);
+  // `finished` is the number of statements known to be committed.
+  std::expected<void, Refused> run_remaining_statements(const Context& context, std::size_t from,
+                                                        std::size_t& finished);
   // One statement, or one transaction of the file, with retries.
   std::expected<void, Refused> run_unit(const Context& context, std::size_t index, std::size_t end);
   // One attempt at it. The first removes or completes what an earlier run has left of the statement.
@@ -298,7 +299,7 @@ class GuardedTarget final : public Target {
   StepState step_;
   std::optional<Kept> kept_;  // as of the last snapshot and the steps since
   bool unwatched_told_ = false;
-  bool break_glass_ = false;  // a break-glass run is on, and this session holds the step lock
+  bool break_glass_ = false;  // a break-glass run is active, and this session holds the step lock
 };
 
 template <class T>
@@ -316,10 +317,10 @@ Result<T> GuardedTarget::reading(std::string_view doing, const std::function<Sql
       }
     }
     db_->rollback();
-    // A session that was idle may have died meanwhile. In a break-glass run a new one would be one without the lock:
-    // settle() takes it again.
+    // An idle session may have died. In a break-glass run a new session would lack the lock, so settle() has to take it
+    // again.
     if (result.error().kind == SqlError::Kind::kLost && !std::exchange(fresh, true) && !break_glass_) continue;
-    // SQLite keeps readers out, too, while a writer commits.
+    // SQLite also blocks readers while a writer commits.
     if (result.error().kind == SqlError::Kind::kLockTimeout && attempt < options_.lock_attempts) {
       static_cast<void>(pause(backoff.next(), {}));
       continue;

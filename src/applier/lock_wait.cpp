@@ -1,4 +1,4 @@
-// lock_wait.cpp - waiting for locks: beside the queue where it can be seen who is in the way, else in it, for a moment.
+// lock_wait.cpp - waits for locks: outside the lock queue if the holders are visible, otherwise briefly in it.
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -10,10 +10,10 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr Duration kAskAgainMin{10};  // after a lock that was asked for in passing
+constexpr Duration kAskAgainMin{10};  // after a brief attempt
 constexpr Duration kAskAgainMax{250};
 
-constexpr Duration kBriefMax{1'000};  // of waiting that nobody needs to hear of
+constexpr Duration kBriefMax{1'000};  // shorter waits are not reported
 
 }  // namespace
 
@@ -24,7 +24,7 @@ GuardedTarget::Waiting::Waiting(const TargetOptions& options, LockRequest locks)
       limit(options.lock_timeout),
       in_queue(options.retry_delay_min, options.retry_delay_max),
       in_passing(kAskAgainMin, kAskAgainMax) {
-  if (options.lock_timeout.count() == 0) request = {};  // whoever waits for ever wants to stand in the queue
+  if (options.lock_timeout.count() == 0) request = {};  // without a timeout, wait in the queue
 }
 
 Duration GuardedTarget::pause_between_lines(const Waiting& waiting) const {
@@ -37,7 +37,7 @@ std::string GuardedTarget::time_left(const Waiting& waiting) const {
          " (--lock-patience)";
 }
 
-bool GuardedTarget::out_of_patience(const Waiting& waiting) const {
+bool GuardedTarget::lock_wait_exhausted(const Waiting& waiting) const {
   return options_.lock_patience.count() > 0 && waiting.endured >= options_.lock_patience;
 }
 
@@ -83,10 +83,10 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(const
       return {};
     }
     const LockHolder& first = holders.front();
-    if (out_of_patience(waiting)) {
+    if (lock_wait_exhausted(waiting)) {
       return refused({SqlError::Kind::kLockTimeout,
-                      "no lock on " + first.table + " within " + in_words(waiting.endured) +
-                          " (--lock-patience): " + first.blocker.session + " holds one",
+                      "timed out after " + in_words(waiting.endured) + " (--lock-patience) waiting for a lock on " +
+                          first.table + ", held by " + first.blocker.session,
                       "55P03", 0});
     }
     if (waiting.approach.in_vain()) {
@@ -98,13 +98,12 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(const
         waiting.told = first.transaction;
         waiting.tell_at = waiting.endured + pause_between_lines(waiting);
         const std::size_t others = holders.size() - 1;
-        tell(progress,
-             {.kind = Progress::Kind::kBlocked,
-              .text = "waiting until " + first.table +
-                      " can be locked, and nobody waits behind this: " + first.blocker.session + " holds a lock" +
-                      (others == 0 ? "" : ", and " + std::to_string(others) + " more do") + time_left(waiting),
-              .blocker = first.blocker,
-              .waited = waiting.endured});
+        tell(progress, {.kind = Progress::Kind::kBlocked,
+                        .text = "waiting for a lock on " + first.table + ", held by " + first.blocker.session +
+                                (others == 0 ? "" : " and " + std::to_string(others) + " more") +
+                                "; no queries are blocked" + time_left(waiting),
+                        .blocker = first.blocker,
+                        .waited = waiting.endured});
       }
     }
     if (!pause(waiting.approach.pause(), stop)) return refused({SqlError::Kind::kCancelled, "stopped", "", 0});
@@ -185,23 +184,23 @@ bool GuardedTarget::retries(const Context& context, Refused& refused, Waiting& w
   if (context.stop.stop_requested()) {
     refused.error.kind = SqlError::Kind::kCancelled;
   } else {
-    end_of_patience(refused, context.step, waiting);
+    explain_lock_timeout(refused, context.step, waiting);
   }
   return false;
 }
 
-void GuardedTarget::end_of_patience(Refused& refused, const PlannedStep& step, const Waiting& waiting) {
+void GuardedTarget::explain_lock_timeout(Refused& refused, const PlannedStep& step, const Waiting& waiting) {
   const std::string tried = std::to_string(waiting.attempts) +
                             (waiting.attempts == 1 ? " attempt in " : " attempts in ") + in_words(waiting.endured) +
-                            ", which is all that --lock-patience allows";
+                            ", the limit set by --lock-patience";
   if (refused.error.kind == SqlError::Kind::kGaveWay) {
     refused.error.words =
-        "stopped each time for sessions that waited behind it for longer than --yield-after, " +
+        "every attempt was cancelled because it blocked other sessions for longer than --yield-after " +
         in_words(options_.yield_after) + " (" + tried +
-        "): it needs its locks for longer. Run it when nobody is there, or with a longer --yield-after";
+        "). Run it when the database is less busy, or raise --yield-after";
     return;
   }
-  if (waiting.attempts == 0) return;  // it never asked, and says why
+  if (waiting.attempts == 0) return;  // the lock was never requested, and the error says why
   const std::optional<Blocker> by = holder(refused, step);
   refused.error.words += " (" + tried + "; the lock is held by " + (by ? by->session : "another session") + ")";
 }
@@ -214,7 +213,7 @@ bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& ste
   ++waiting.attempts;
   if (refused.error.kind == SqlError::Kind::kLockTimeout) waiting.endured += waiting.limit;
   if (gave_way) waiting.endured += options_.yield_after;
-  if (out_of_patience(waiting)) return false;
+  if (lock_wait_exhausted(waiting)) return false;
   if (in_passing) waiting.approach.refused();
   const Duration delay = (in_passing ? waiting.in_passing : waiting.in_queue).next();
   const bool worth_a_line = !briefly || waiting.endured >= kBriefMax;
@@ -223,12 +222,12 @@ bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& ste
     const std::optional<Blocker> by = progress && !gave_way ? holder(refused, step) : std::nullopt;
     const std::string what =
         refused.statement ? one_shown_line(step.statements[*refused.statement].text) : refused.what;
-    std::string why = "a lock was not given within " + std::to_string(waiting.limit.count()) + " ms";
-    if (refused.error.state == "40P01") why = "a deadlock with another session was broken here";
+    std::string why = "timed out after " + std::to_string(waiting.limit.count()) + " ms waiting for a lock";
+    if (refused.error.state == "40P01") why = "rolled back after a deadlock";
     if (refused.error.state == "40001") why = "the transaction conflicted with a concurrent one";
-    if (gave_way) why = "gave way to those who waited behind it";
+    if (gave_way) why = "yielded to the sessions that it blocked";
     tell(progress, {.kind = gave_way ? Progress::Kind::kGaveWay : Progress::Kind::kLockTimeout,
-                    .text = why + (by ? ", " + by->session + " holds one" : "") + ": " + what + "; attempt " +
+                    .text = why + (by ? ", held by " + by->session : "") + ": " + what + "; attempt " +
                             std::to_string(waiting.attempts + 1) + " in " + std::to_string(delay.count()) + " ms" +
                             time_left(waiting),
                     .attempt = waiting.attempts,

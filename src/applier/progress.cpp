@@ -10,13 +10,13 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kShownBytesMax = 160;  // of a statement, in messages
-constexpr Duration kWorkingEvery{2'000};     // between two reports of how far a statement is
-constexpr Duration kBehindMax{1'000};        // before it is said aloud that somebody waits behind it
+constexpr Duration kWorkingEvery{2'000};     // between two progress reports
+constexpr Duration kBehindMax{1'000};        // before a blocked session is reported
 
-// What is known of a statement that runs, beside its time.
+// The observed state of a running statement.
 class Seen {
  public:
-  void take(const Beside& seen) {
+  void take(const StatementStatus& seen) {
     if (seen.done && seen_.done && *seen.done < *seen_.done) from_.reset();  // the next table, or the next index
     seen_ = seen;
     if (seen.done && !from_) from_ = {Steady::now(), *seen.done};
@@ -29,18 +29,18 @@ class Seen {
     } else if (!seen_.phase.empty()) {
       add(seen_.phase);
     }
-    if (seen_.ahead) add("it waits for " + seen_.ahead->session);
+    if (seen_.ahead) add("blocked by " + seen_.ahead->session);
     if (seen_.first_behind) {
-      add((seen_.behind == 1 ? "1 session waits" : std::to_string(seen_.behind) + " sessions wait") +
-          " behind it, for " + in_words(seen_.behind_for) + ": " + seen_.first_behind->session +
+      add((seen_.behind == 1 ? "blocking 1 session" : "blocking " + std::to_string(seen_.behind) + " sessions") +
+          " for " + in_words(seen_.behind_for) + ": " + seen_.first_behind->session +
           (seen_.behind == 1 ? "" : " and others"));
     }
     return words;
   }
-  [[nodiscard]] const Beside& last() const { return seen_; }
+  [[nodiscard]] const StatementStatus& last() const { return seen_; }
 
  private:
-  // By the pace since it was seen first: what it waited for before that tells nothing.
+  // Uses the rate since progress was first seen, because earlier lock waits would distort it.
   [[nodiscard]] std::string left() const {
     constexpr double kEnough = 0.01;
     if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
@@ -48,7 +48,7 @@ class Seen {
     return ", about " + in_words(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
   }
 
-  Beside seen_;
+  StatementStatus seen_;
   std::optional<std::pair<Steady::time_point, double>> from_;
 };
 
@@ -83,22 +83,22 @@ std::string in_words(Duration time) {
   return std::to_string(seconds / 60) + " min" + (seconds % 60 == 0 ? "" : " " + std::to_string(seconds % 60) + " s");
 }
 
-RunOptions GuardedTarget::run_options(const Context& context, std::string what, GivesWay gives_way, int attempt) {
+RunOptions GuardedTarget::run_options(const Context& context, std::string what, YieldPolicy gives_way, int attempt) {
   struct State {
     std::string what;
     Seen seen = {};
     Steady::time_point told = Steady::now();
-    bool said = false;  // that a session waits behind it
+    bool said = false;  // a blocked session has been reported
   };
   const auto state = std::make_shared<State>(State{std::move(what)});
   const OnProgress& progress = context.progress;
   const PlannedStep& step = context.step;
-  const bool repeatable = gives_way == GivesWay::kToThoseBehind;
+  const bool repeatable = gives_way == YieldPolicy::kToBlockedSessions;
   const bool yields = repeatable && options_.yield_after.count() > 0;
 
   RunOptions waits;
   waits.stop = context.stop;
-  if (gives_way == GivesWay::kWhileItWaits) waits.look_within = options_.lock_timeout;
+  if (gives_way == YieldPolicy::kWhileWaiting) waits.look_within = options_.lock_timeout;
   if (repeatable) waits.look_within = options_.yield_after;
   if (attempt > 0) {
     waits.on_statement = [state, &step, &progress, attempt](std::size_t index) {
@@ -113,7 +113,7 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
   }
   waits.on_notice = [&progress](const std::string& words) { report(progress, Progress::Kind::kNotice, words); };
   waits.on_warning = [this, &progress](const std::string& words) { warn_once(progress, words); };
-  waits.on_seen = [this, state, gives_way, repeatable, yields, &progress](const Beside& seen) {
+  waits.on_seen = [this, state, gives_way, repeatable, yields, &progress](const StatementStatus& seen) {
     if (!seen.unavailable.empty()) {
       if (!std::exchange(unwatched_told_, true)) {
         report(progress, Progress::Kind::kWarning,
@@ -128,13 +128,13 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
     if (seen.behind_for >= kBehindMax && !std::exchange(state->said, true)) {
       tell(progress, {.kind = Progress::Kind::kWaiting,
                       .text = words + ": " + state->what +
-                              (repeatable && !yields ? " (with --yield-after it would give way, and come again)" : ""),
+                              (repeatable && !yields ? " (--yield-after would cancel and retry it)" : ""),
                       .blocker = seen.ahead});
     } else if (!words.empty() && since(state->told) >= kWorkingEvery) {
       state->told = Steady::now();
       tell(progress, {.kind = Progress::Kind::kWorking, .text = words + ": " + state->what, .blocker = seen.ahead});
     }
-    if (gives_way == GivesWay::kWhileItWaits) return seen.ahead && seen.behind_for >= options_.lock_timeout;
+    if (gives_way == YieldPolicy::kWhileWaiting) return seen.ahead && seen.behind_for >= options_.lock_timeout;
     return yields && seen.behind_for >= options_.yield_after;
   };
   waits.on_waiting = [this, state, &progress](Duration waited, bool answers) {
@@ -142,13 +142,13 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
       return report(
           progress, Progress::Kind::kWaiting,
           describe() + " has not answered for " + in_words(waited) +
-              ", and takes no new connection either (it is frozen, overloaded or cut off); still waiting for: " +
+              " and accepts no new connections (it may be frozen, overloaded or unreachable); still waiting for: " +
               state->what);
     }
     const std::string words = state->seen.words();
     tell(progress,
          {.kind = Progress::Kind::kWaiting,
-          .text = "still running, for " + in_words(waited) + ": " + state->what + (words.empty() ? "" : "; " + words),
+          .text = "still running after " + in_words(waited) + ": " + state->what + (words.empty() ? "" : "; " + words),
           .blocker = state->seen.last().ahead});
   };
   return waits;

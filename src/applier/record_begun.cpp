@@ -33,14 +33,14 @@ Result<void> GuardedTarget::record_begun(const RunInfo& run, const Step& step, b
     if (!idle) return std::unexpected(idle.error());
     if (!*idle) {
       return refuse(ErrorCode::kFailedPrecondition, "STEP_RUNS",
-                    "A session still runs a step in " + describe() + "; rerun this command when it has ended.");
+                    "A migration is still running in " + describe() + "; rerun this command when it has ended.");
     }
     if (const auto read = read_history(run.round); !read) return std::unexpected(read.error());
     auto written = write_done(run, step, last, Duration{0});
     kept_.reset();
     if (written) {
-      written = ledger_.write_audit({"adopt", step.id, "begun outside a transaction, and done after all", run.who,
-                                     std::string(reason), Instant{}, (*fence)->claim.token});
+      written = ledger_.write_audit({"adopt", step.id, "interrupted outside a transaction; verified as complete",
+                                     run.who, std::string(reason), Instant{}, (*fence)->claim.token});
     }
     if (written) written = db_->commit();
     if (!written) return std::unexpected(written.error());

@@ -99,7 +99,7 @@ bool is_for_session(const PlannedStep& step, std::size_t index) {
   return index < step.meanings.size() && !any_action(
                                              step, index,
                                              [](const Action& action) {
-                                               // set_config() stands in a SELECT; one that only reads may read again.
+                                               // set_config() appears in a SELECT, and a read can be repeated.
                                                return action.kind != ActionKind::kSession &&
                                                       action.kind != ActionKind::kSelect;
                                              });

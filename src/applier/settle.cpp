@@ -1,4 +1,4 @@
-// settle.cpp - finds out what became of a step whose connection was lost.
+// settle.cpp - determines the outcome of a step whose connection was lost.
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +13,7 @@ SettleResult GuardedTarget::settle(const RunInfo& run, const Step& step, Duratio
   RunOptions until_stopped;
   until_stopped.stop = stop;
 
-  // One look: the truth, or who is in the way.
+  // One poll: the outcome, or the blocker.
   const auto look = [&]() -> Sql<std::variant<Settled, NotGiven>> {
     if (Sessions* sessions = db_->sessions()) sessions->end_lost_session();
     if (!db_->connected())
@@ -71,7 +71,7 @@ SettleResult GuardedTarget::settle(const RunInfo& run, const Step& step, Duratio
       auto seen = look();
       if (!seen) {
         db_->rollback();
-        trouble = to_error(seen.error(), *db_, "find out what became of step " + step.id.value);
+        trouble = to_error(seen.error(), *db_, "determine the outcome of step " + step.id.value);
         if (seen.error().kind != SqlError::Kind::kLost && seen.error().kind != SqlError::Kind::kLockTimeout) {
           return *trouble;
         }
@@ -80,7 +80,7 @@ SettleResult GuardedTarget::settle(const RunInfo& run, const Step& step, Duratio
         return std::move(*settled);
       } else {
         const auto& blocker = std::get<NotGiven>(*seen).blocker;
-        const std::string by = blocker ? blocker->session : "a session that cannot be seen";
+        const std::string by = blocker ? blocker->session : "an unidentified session";
         tell(progress, {.kind = Progress::Kind::kBlocked,
                         .text = "waiting for the old session to end: " + by,
                         .blocker = blocker});
@@ -88,7 +88,7 @@ SettleResult GuardedTarget::settle(const RunInfo& run, const Step& step, Duratio
           return Error{ErrorCode::kUnavailable,
                        "OLD_SESSION_RUNS",
                        describe() + ": the session whose connection was lost is still running: " + by +
-                           ". End it (select pg_terminate_backend(pid)), or wait, and try again.",
+                           ". Wait for it or end it with pg_terminate_backend(), then rerun this command.",
                        {},
                        std::nullopt};
         }

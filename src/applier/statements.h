@@ -23,7 +23,7 @@ bool sets_transaction(const PlannedStep& step, std::size_t index);
 
 bool sets_lock_timeout(const PlannedStep& step, std::size_t index);
 bool is_lock(const PlannedStep& step, std::size_t index);
-// False for SET, LOCK, transaction control and their like, which take no snapshot.
+// False for SET, LOCK, transaction control and other statements that take no snapshot.
 bool does_work(const PlannedStep& step, std::size_t index);
 // It sets client_encoding or standard_conforming_strings, which decide how later statements are parsed.
 bool sets_syntax(const PlannedStep& step, std::size_t index);

@@ -20,8 +20,8 @@ Result<void> check_options(const TargetOptions& options) {
   if (name.empty() || name.size() > 40 || !std::ranges::all_of(name, plain) || (name[0] >= '0' && name[0] <= '9')) {
     return failure(ErrorCode::kInvalidArgument, "SCHEMA_NAME_INVALID",
                    "\"" + printable(name) +
-                       "\" cannot be the schema in which Syzygy keeps its tables: give 1 to 40 "
-                       "small letters, digits and underscores, not beginning with a digit.");
+                       "\" is not a valid schema name for Syzygy's tables. Use 1 to 40 lowercase letters, digits and "
+                       "underscores, not starting with a digit.");
   }
   return check_name("application", options.application);
 }
@@ -31,11 +31,10 @@ Result<std::unique_ptr<Driver>> make_driver(const std::string& url, const Target
   const address::Kind kind = address::kind_of(url);
   if (kind == address::Kind::kPostgres) return postgres_driver(url, options);
   if (kind == address::Kind::kSqlite) return sqlite_driver(url, options);
-  // Nothing of it is shown: it may be a password alone.
-  return failure(
-      ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
-      "The address in --database names no database that Syzygy knows: give postgresql://user@host:5432/database "
-      "or sqlite:///path/to/file.db.");
+  // The value is not shown, because it may be a password.
+  return failure(ErrorCode::kInvalidArgument, "DATABASE_URL_INVALID",
+                 "--database is not a supported database URL. Use postgresql://user@host:5432/database "
+                 "or sqlite:///path/to/file.db.");
 }
 
 std::string rebind_command(const TargetOptions& options) {
@@ -43,7 +42,7 @@ std::string rebind_command(const TargetOptions& options) {
   return "syzygy target rebind " + for_shell(legible(options.target)) + " --database URL --reason \"...\"";
 }
 
-// Tries for as long as the options say, where trying again can help.
+// Retries transient errors for up to options.reach_within.
 Result<void> reach(Driver& driver, const TargetOptions& options) {
   const Deadline deadline(options.reach_within);
   for (bool told = false;;) {
@@ -86,7 +85,7 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
   };
   for (const ForeignHistory& kept : snapshot.foreign) {
     if (!kept.kept || !kept.readable || directory.empty()) continue;
-    if (kept.dirty) return refuse(kept, "FOREIGN_DIRTY", left_half_way(kept) + ", and try again.");
+    if (kept.dirty) return refuse(kept, "FOREIGN_DIRTY", dirty_history_message(kept) + ", then rerun this command.");
     std::vector<StepId> applied;
     for (const AppliedRow& row : snapshot.applied) applied.push_back(row.step.id);
     const Drift drift = drift_of(kept, directory, applied);
@@ -105,8 +104,8 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
               list(drift.reverted, [](const StepId& id) { return id.value; });
     }
     return refuse(kept, "HISTORY_NOT_ADOPTED",
-                  kept.tool + " " + what + " by itself (" + kept.table +
-                      "), and Syzygy's history does not know of it. Take that over with: syzygy history adopt.");
+                  kept.tool + " " + what + " outside Syzygy (" + kept.table +
+                      "). To record that in Syzygy's history, run: syzygy history adopt.");
   }
   if (!snapshot.applied.empty() || snapshot.adopted) return std::nullopt;
   auto theirs = std::ranges::find_if(snapshot.foreign,
@@ -118,16 +117,17 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
   if (!may_be_of_sql_files(*theirs)) {
     return refuse(*theirs, "HISTORY_NOT_ADOPTED",
                   "This database has the history of " + theirs->tool + " (" + theirs->table +
-                      "), which runs no SQL files, and Syzygy's own is empty. Leave that table to " + theirs->tool +
-                      " with: syzygy history adopt --at zero (or, if a part of this directory is applied here already, "
-                      "say up to which migration: syzygy history adopt --at ID).");
+                      "), which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: "
+                      "syzygy history adopt --at zero (if some of these migrations are already applied, name the last "
+                      "one: syzygy history adopt --at ID).");
   }
-  return refuse(*theirs, "HISTORY_NOT_ADOPTED",
-                "This database has the history of " + theirs->tool + " (" + theirs->table +
-                    "), and Syzygy's own is empty: everything would be applied once more. Take it over with: syzygy "
-                    "history adopt" +
-                    (theirs->readable ? "" : " --at ID") +
-                    " (or, if that table is another application's: syzygy history adopt --at zero).");
+  return refuse(
+      *theirs, "HISTORY_NOT_ADOPTED",
+      "This database has the history of " + theirs->tool + " (" + theirs->table +
+          "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: syzygy "
+          "history adopt" +
+          (theirs->readable ? "" : " --at ID") +
+          " (if that table belongs to another application: syzygy history adopt --at zero).");
 }
 
 std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
@@ -154,10 +154,11 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
 
 std::string left_unfinished(const BegunStep& mark) {
   const std::string& id = mark.id.value;
-  return "step " + id + " runs outside a transaction; round " + mark.round.value + " began it under token " +
-         std::to_string(mark.token.value) +
-         ", and nobody knows how far it came. Look at the database: if it is done, " + "syzygy history adopt --at " +
-         id + "; if it may run again, syzygy history repair " + id;
+  return "step " + id + " may be partly applied: round " + mark.round.value +
+         " started it outside a transaction (token " + std::to_string(mark.token.value) +
+         "), and its outcome is unknown. Inspect the database. If the migration is complete, run syzygy history adopt "
+         "--at " +
+         id + "; if it is safe to repeat, run syzygy history repair " + id;
 }
 
 std::string kept_table_stays(const Snapshot& snapshot) {
@@ -169,8 +170,8 @@ std::string kept_table_stays(const Snapshot& snapshot) {
     if (!kept.kept || !kept.cumulative || last == nullptr) continue;
     const std::string says = kept.versions.empty() ? "none" : kept.versions.back();
     if (same_id(StepId{says}, last->step.id)) continue;
-    return kept.tool + "'s " + kept.table + " stays at " + says + " until what lies below " + last->step.id.value +
-           " is applied as well: its single row cannot say what is";
+    return kept.tool + "'s " + kept.table + " stays at " + says + " until the migrations before " +
+           last->step.id.value + " are applied too, because its single row cannot record a gap";
   }
   return "";
 }
@@ -182,11 +183,11 @@ std::optional<Error> refuses_other_name(const std::string& place, const TargetOp
   const std::string ours = legible(options.target);
   return Error{ErrorCode::kFailedPrecondition,
                "TARGET_NAME_DIFFERS",
-               "The application " + options.application + " in " + place + " is the target " + theirs +
-                   " (its fence row says so), and not " + ours + ". Nothing was applied. One application in one " +
-                   "database is one target: give --target " + for_shell(theirs) +
-                   "; or, if this is another application in the same database, --app NAME; or, if the target was " +
-                   "renamed or this database is a copy: " + rebind_command(options),
+               "The application " + options.application + " in " + place + " is the target " + theirs + ", not " +
+                   ours + ". Nothing was applied. Pass --target " + for_shell(theirs) +
+                   ", or --app NAME if this is another application in the same database. If the target was renamed or "
+                   "this database is a copy, run: " +
+                   rebind_command(options),
                {{"bears", bears}, {"given", options.target}},
                std::nullopt};
 }

@@ -43,7 +43,8 @@ Sql<void> GuardedTarget::one_attempt(const Context& context, const Transaction& 
   step_.commit_took = since(began);
   if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kCommit};
   if (done && transaction.flushes) {
-    done = db_->flush(run_options(context, "COMMIT", GivesWay::kNever), step_.proof ? step_.proof : step_.same_server);
+    done =
+        db_->flush(run_options(context, "COMMIT", YieldPolicy::kNever), step_.proof ? step_.proof : step_.same_server);
   }
   if (done) SYZYGY_KILL_POINT(transaction.points.after);
   return done;
@@ -54,7 +55,7 @@ Sql<ApplyResult> GuardedTarget::explain_unmet(const Context& context, Guard guar
   const auto seen = read_history(context.run.round);
   db_->rollback();
   if (!seen) return std::unexpected(seen.error());
-  if (!seen->prepared) return Changed{"the fence row is gone: the tables that Syzygy keeps were removed"};
+  if (!seen->prepared) return Changed{"the fence row is missing, because Syzygy's tables were removed"};
   const ClaimRow& claim = seen->claim;
   if (guard != Guard::kStepLock && (claim.token != context.run.token || claim.incarnation != context.run.incarnation)) {
     return FencedOut{claim.token, false};
@@ -63,7 +64,7 @@ Sql<ApplyResult> GuardedTarget::explain_unmet(const Context& context, Guard guar
     const Step& step = context.step.step;
     if (is_done(*seen, step)) {
       return Changed{"step " + step.id.value +
-                     (step.direction == Direction::kUp ? " is in the history already"
+                     (step.direction == Direction::kUp ? " is already in the history"
                                                        : " is not in the history: there is nothing to revert")};
     }
     if (const BegunStep* mark = unfinished(*seen, step.id)) return Changed{left_unfinished(*mark)};
@@ -88,7 +89,7 @@ GuardedTarget::Ended GuardedTarget::in_transaction(const Context& context, const
     if (!db_->connected() && (break_glass_ || transaction.guard != Guard::kClaim)) {
       return Lost{{ErrorCode::kUnavailable,
                    "DATABASE_UNREACHABLE",
-                   describe() + ": the connection was lost, and the lock that it held with it",
+                   describe() + ": the connection was lost, which released its session lock",
                    {},
                    std::nullopt}};
     }
@@ -106,7 +107,7 @@ GuardedTarget::Ended GuardedTarget::in_transaction(const Context& context, const
       if (result) return std::move(*result);
       done = std::unexpected(std::move(result.error()));
     }
-    Refused refused = refusal(std::move(done.error()), transaction.statement, "the history");
+    Refused refused = refusal(std::move(done.error()), transaction.statement, "the history update");
     if (!retries(context, refused, waiting, since(began))) return result_of(refused, step, left);
   }
 }

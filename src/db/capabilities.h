@@ -53,7 +53,7 @@ class TableLocking {
   virtual Sql<LockSurvey> survey(const LockRequest& request) = 0;
   // The holders alone, for a physical standby of the server that was surveyed.
   virtual Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) = 0;
-  // Who holds any lock on a table that the statement names.
+  // A session that holds any lock on a table that the statement names.
   virtual Sql<std::optional<Blocker>> holder_of(const Meaning& meaning) = 0;
   // Best effort: the role may lack the privilege.
   virtual void end_autovacuum(int pid) = 0;

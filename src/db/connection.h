@@ -39,7 +39,7 @@ struct SqlError {
     kRights,       // ... for lack of a privilege
     kReadOnly,     // ... because it is a standby or a read-only file
     kLockTimeout,  // a lock timeout, deadlock or serialization failure: the transaction can be retried
-    kGaveWay,      // cancelled in favour of the sessions that waited behind it: likewise
+    kGaveWay,      // cancelled in favour of the sessions that it blocked: likewise
     kCancelled,    // cancelled on request
     kLost,         // the connection is gone, and the outcome of the statement is unknown
     kUnmet,        // the condition of require() was false
@@ -62,7 +62,7 @@ struct Query {
 };
 
 // What a second session sees of a running statement.
-struct Beside {
+struct StatementStatus {
   bool running = true;           // false: the server has finished it, or has not received it
   std::string unavailable;       // why there is no second session; if set, nothing else is known
   std::optional<Blocker> ahead;  // the session that it waits for
@@ -82,7 +82,7 @@ struct RunOptions {
   // Called at growing intervals. `answers`: the server accepts new connections.
   std::function<void(Duration waited, bool answers)> on_waiting;
   // Returns true to cancel the statement in favour of the sessions behind it.
-  std::function<bool(const Beside& seen)> on_seen;
+  std::function<bool(const StatementStatus& seen)> on_seen;
   Duration look_within{0};  // on_seen must notice a session that has waited this long; 0: no requirement
 };
 

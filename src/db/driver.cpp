@@ -41,21 +41,21 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
     case SqlError::Kind::kLost:
       code = ErrorCode::kUnavailable;
       reason = "DATABASE_UNREACHABLE";
-      otherwise = "Check that the server is up, and try again.";
+      otherwise = "Check that the server is running, then rerun this command.";
       break;
     case SqlError::Kind::kLockTimeout:
       code = ErrorCode::kUnavailable;
       reason = "DATABASE_BUSY";
-      otherwise = "Another session holds a lock; look for it, and try again.";
+      otherwise = "Another session holds a lock. Wait for it or end it, then rerun this command.";
       break;
     case SqlError::Kind::kRights:
       code = ErrorCode::kPermissionDenied;
-      otherwise = "`syzygy doctor` names the right that is missing, and the command that grants it.";
+      otherwise = "Run `syzygy doctor` to see the missing privilege and the command that grants it.";
       break;
     case SqlError::Kind::kReadOnly:
       code = ErrorCode::kPermissionDenied;
       metadata["read_only"] = "true";
-      otherwise = "It can only be read.";
+      otherwise = "The database is read-only.";
       break;
     case SqlError::Kind::kCancelled:
     case SqlError::Kind::kGaveWay:

@@ -83,7 +83,7 @@ class StepLocking {
   // Could it be taken in that mode? Inside a transaction, the answer holds until its end.
   virtual Sql<bool> step_lock_free(StepLock mode) = 0;
   virtual Sql<std::optional<Blocker>> step_lock_holder() = 0;
-  // Who holds the fence row, or its equivalent.
+  // The session that holds the fence row, or its equivalent.
   virtual Sql<std::optional<Blocker>> writer() = 0;
 };
 

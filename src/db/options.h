@@ -13,32 +13,31 @@ namespace syzygy::migration {
 
 struct TargetOptions {
   std::string application = "default";  // one fence row, one history per application
-  std::string target;                   // the name that the clusters share for it; empty: not compared
-  std::string rebind_command;           // that makes it this database's name, for a message; empty: in general words
-  std::string schema = "syzygy";        // where the fence lives; on SQLite the prefix of its tables
-  ProjectSchemas schemas = {};          // of the migrations; PostgreSQL's. An address that sets search_path wins
+  std::string target;                   // the target's name; empty: not checked
+  std::string rebind_command;           // the `target rebind` command for messages; empty: a generic one
+  std::string schema = "syzygy";        // of Syzygy's tables; on SQLite, their prefix
+  ProjectSchemas schemas = {};          // of the migrations (PostgreSQL); a search_path in the URL overrides them
   Duration connect_timeout{10'000};     // for one attempt to connect
-  // How long open_target() tries to reach a server that is not there yet, or not ready. 0: once.
+  // How long open_target() retries a server that is unreachable or not ready. 0: one attempt.
   Duration reach_within{0};
   std::function<void(const std::string& why)> on_unreachable =
       {};  // once, on the calling thread, before it tries again
-  // To get a lock, never to run. A lock that makes others wait is asked for when nobody is in the way, and for less.
-  // 0: for ever, and without looking.
+  // Limits the wait for a lock, not the statement. A lock that blocks other sessions is requested only when no session
+  // seems to hold it, and with a shorter timeout. 0: wait in the queue without limit.
   Duration lock_timeout{500};
-  Duration lock_patience{300'000};  // of a step with locks that it is not given, in all; then it fails. 0: no end
-  // Sessions that wait for longer than this behind a statement that can be repeated make it give way, and come again.
-  // 0: never.
+  Duration lock_patience{300'000};  // a step's total lock wait before it fails; 0: no limit
+  // A repeatable statement that blocks a session for longer than this is cancelled and retried. 0: never.
   Duration yield_after{0};
-  int lock_attempts = 60;         // of our own transactions, likewise
+  int lock_attempts = 60;         // for Syzygy's own transactions
   Duration retry_delay_min{100};  // between attempts: jittered, growing to the maximum
   Duration retry_delay_max{5'000};
   Duration poll_interval{250};  // of a claim that waits for another session
-  // For a server that says nothing where an answer is due at once, over and above lock_timeout: then the connection is
-  // lost. A statement of a migration may run as long as it likes.
+  // The connection counts as lost if a reply that is due at once takes this long, plus lock_timeout. The statements of
+  // a migration have no limit.
   Duration answer_timeout{30'000};
-  Duration stop_timeout{5'000};  // for a server that was asked to stop a statement, and says nothing
-  Duration tell_after{10'000};   // a statement that runs for longer is told of, again and again (kWaiting)
-  std::stop_token quit;          // this process is to end: whatever waits for an answer gives up soon
+  Duration stop_timeout{5'000};  // for the reply to a cancel request
+  Duration tell_after{10'000};   // a statement that runs longer is reported periodically (kWaiting)
+  std::stop_token quit;          // the process is ending, so every wait for a reply gives up soon
   // How soon the server notices that this client has died (PostgreSQL 14 and newer). 0: the server's own setting.
   Duration client_check_interval{2'000};
   // How long the server keeps the locks of a client that is frozen or cut off.

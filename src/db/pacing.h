@@ -1,7 +1,7 @@
-// pacing.h - how this folder waits: always interruptible, always with a bound, retries jittered and growing.
+// pacing.h - interruptible, bounded waits, and retry delays with exponential backoff and jitter.
 //
-// The only place here that reads a clock for waiting (the monotonic one that counts no suspend: a laptop that slept has
-// not waited) and the only one that draws random numbers.
+// Waits use the monotonic clock that excludes suspend, because a machine that slept has not waited. This is the only
+// source of random numbers in this folder.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,7 @@ namespace syzygy::migration {
 
 using Steady = std::chrono::steady_clock;
 
-// Waits; false when it was stopped before the time was over.
+// False if it was stopped early.
 bool pause(Duration time, const std::stop_token& stop);
 
 class Deadline {
@@ -28,7 +28,7 @@ class Deadline {
   Steady::time_point at_;
 };
 
-// Delays that double from min to max, each drawn between half of it and the whole.
+// Delays that double from min to max, each jittered to between 50% and 100%.
 class Backoff {
  public:
   Backoff(Duration min, Duration max) : next_(min), max_(max) {}

@@ -12,11 +12,11 @@ namespace {
 constexpr int kOldestServer = 12;
 
 constexpr Duration kFirstWait{5};
-constexpr Duration kShortWait{20};     // nobody notices that
+constexpr Duration kShortWait{20};     // too short to be noticed
 constexpr int kShortWaits = 6;         // before longer ones are tried
-constexpr Duration kBusyMax{2'000};    // of looking at a table that is never free
-constexpr Duration kQuickPause{10};    // do they go by themselves?
-constexpr Duration kSteadyPause{100};  // somebody stays
+constexpr Duration kBusyMax{2'000};    // of polling a table that is never free
+constexpr Duration kQuickPause{10};    // while the holders may be short transactions
+constexpr Duration kSteadyPause{100};  // while a long transaction holds the lock
 
 TableLock::Certain certain_locks(const Action& action) {
   const ObjectKind object = action.object.kind;
@@ -142,18 +142,18 @@ std::optional<Duration> Approach::look(Duration now, const std::vector<std::stri
   since_ = std::move(still);
   const bool first = !std::exchange(looked_, true);
   long_one_ = longest >= lock_timeout_;
-  if (long_one_) {  // to wait for that one would be in vain
+  if (long_one_) {  // waiting in the queue would time out
     refusals_ = 0;
     busy_since_.reset();
     return std::nullopt;
   }
-  if (since_.empty() || (longest.count() == 0 && !first)) {  // those that came just now will go as soon
+  if (since_.empty() || (longest.count() == 0 && !first)) {  // new holders will probably finish as quickly
     busy_since_.reset();
     return wait();
   }
   if (!busy_since_) busy_since_ = now;
   if (now - *busy_since_ < kBusyMax) return std::nullopt;
-  // There is no gap between them: only who stands in the queue gets it, and each of them ends in time.
+  // Short transactions overlap without a gap. Only waiting in the queue gets the lock, and each of them ends in time.
   return std::max(wait(), std::min(lock_timeout_, longest * 2));
 }
 

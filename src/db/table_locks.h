@@ -1,7 +1,7 @@
-// table_locks.h - which tables in use a statement locks, and when to ask for such a lock. Pure: no database, no clock.
+// table_locks.h - which existing tables a statement locks, and when to request such a lock. Pure.
 //
-// Whoever waits for a strong lock makes everybody wait who comes after. So it is asked for only when nobody seems to
-// stand in the way, and then for a moment.
+// A session that waits for a strong lock blocks every later query. So the lock is requested only when no session seems
+// to hold a conflicting one, and then only briefly.
 #pragma once
 
 #include <compare>
@@ -29,8 +29,8 @@ struct TableLock {
   bool with_partitions = true;    // and whatever inherits from it
   bool with_default_one = false;  // with its default partition
 
-  // The fields above are an upper bound, for looking. These locks are taken for certain, so that taking them first
-  // blocks nothing that the statement would not block.
+  // The fields above are an upper bound, for finding holders. These locks are always taken, so taking them first blocks
+  // nothing that the statement would not block.
   struct Certain {
     bool table = false;
     bool partitions = false;
@@ -54,26 +54,26 @@ struct LockRequest {
   std::vector<std::string> settings;  // the statements that change the search path
 };
 
-// Empty: it locks none against anybody, or it cannot be told which.
+// Empty if it takes no blocking lock, or if the tables cannot be determined.
 std::vector<TableLock> table_locks(const Meaning& meaning);
 
-// Queries, or at least changes of rows, wait behind a statement that waits for this lock.
+// True if waiting for this lock blocks other sessions' writes, and perhaps their reads.
 inline bool holds_others_up(LockMode mode) { return mode >= LockMode::kShare; }
 bool holds_others_up(const LockRequest& request);
 
-// When to ask. `now` counts from any moment on, and never goes back.
+// Decides when to request a lock. `now` is monotonic, from any origin.
 class Approach {
  public:
   // REQUIRES: lock_timeout above 0.
   explicit Approach(Duration lock_timeout) : lock_timeout_(lock_timeout) {}
 
-  // After each look, with the transactions that stand in the way. nullopt: not now, look again after pause(); else how
-  // long the lock may be waited for.
+  // Call after each check, with the conflicting transactions. Returns the lock timeout to use, or nullopt to check
+  // again after pause().
   std::optional<Duration> look(Duration now, const std::vector<std::string>& holders);
-  // It was not given.
+  // Call after a lock timeout.
   void refused() { ++refusals_; }
   [[nodiscard]] Duration pause() const;
-  // Somebody has stayed for longer than a lock may be waited for.
+  // A transaction has held its lock for longer than the lock timeout.
   [[nodiscard]] bool in_vain() const { return long_one_; }
 
  private:
@@ -81,10 +81,10 @@ class Approach {
 
   Duration lock_timeout_;
   std::map<std::string, Duration> since_;  // by transaction: when it was seen first
-  std::optional<Duration> busy_since_;     // always somebody, but nobody for long
+  std::optional<Duration> busy_since_;     // continuously locked, but only by short transactions
   bool looked_ = false;
   bool long_one_ = false;
-  int refusals_ = 0;  // in a row, without anybody who stands in the way for long
+  int refusals_ = 0;  // consecutive timeouts without a long holder
 };
 
 }  // namespace syzygy::migration

@@ -20,22 +20,22 @@ struct Grant {
 struct Identity {
   std::string system;    // PostgreSQL: the server's system identifier; SQLite: "sqlite"
   std::string database;  // PostgreSQL: its name; SQLite: the file's canonical path
-  std::string id;        // minted in the fence row of this application; empty before prepare()
-  std::string target;    // the name that this row bears; empty: none yet
-  // Where it is, as 16 hexadecimal digits; empty: the server does not say. At one place there is one database at a
-  // time. A minted id ends with the place where it was minted: "...@PLACE".
+  std::string id;        // generated in this application's fence row; empty before prepare()
+  std::string target;    // the name in that row; empty: none yet
+  // The database's location as 16 hexadecimal digits; empty if the server hides it. A place holds one database at a
+  // time. A generated id ends with the place where it was generated: "...@PLACE".
   std::string place;
-  bool place_is_its_own = false;  // no copy of this database has that place, and it never gets another one
-  bool standby = false;           // the server follows another one, and may lag behind
+  bool place_is_its_own = false;  // the place never changes, and no copy of this database shares it
+  bool standby = false;           // the server is a standby, and may lag
 };
 
-// The event trigger that looks at the token of every DDL statement: a second line behind the fence, for wrapped tools.
-// It sees no data (a backfill is no DDL), nothing of tools that drop the session settings, and only PostgreSQL has it.
+// The event trigger that checks the token of every DDL statement, as a second defence for wrapped tools. PostgreSQL
+// only. It does not cover data changes, or tools that discard the session settings.
 struct DdlGuard {
   enum class Mode : std::uint8_t {
     kNone,
     kReject,   // stale tokens are refused
-    kRequire,  // DDL without a token, too, save for `roles` and for sessions that SET syzygy.reason
+    kRequire,  // also DDL without a token, except from `roles` and sessions that SET syzygy.reason
   };
   Mode mode = Mode::kNone;
   std::vector<std::string> roles;  // login roles, as session_user names them
@@ -44,8 +44,8 @@ struct DdlGuard {
 std::string_view to_string(DdlGuard::Mode mode);  // "none", "reject", "require"
 
 struct Blocker {
-  int pid = 0;          // of the server's session; 0 where it cannot be seen
-  std::string session;  // "application_name, state, since": for people
+  int pid = 0;          // of the server's session; 0 if it is not visible
+  std::string session;  // "session 7 (application_name, state, age)", for messages
   bool break_glass = false;
 };
 
@@ -57,9 +57,9 @@ struct Finding {
   std::string next;
 };
 
-// Are there sessions of that application_name left?
+// The remaining sessions with a given application_name.
 struct SessionsLeft {
-  bool can_see = false;  // false: through a pooler, or a database that has none; `why` says
+  bool can_see = false;  // false behind a pooler, or if the database has no sessions; see `why`
   std::vector<int> pids;
   std::string why;
 };

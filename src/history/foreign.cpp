@@ -21,7 +21,8 @@ std::unexpected<Error> refusal(std::string reason, std::string message) {
   return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message));
 }
 
-// The table's versions as this directory calls them: which file of a number is the first, its rows do not tell.
+// The table's versions as the directory's ids. Its rows do not show which of several files with one number is the
+// first.
 std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
   std::vector<std::string> versions = theirs.versions;
   if (theirs.scripts.empty()) return versions;
@@ -33,7 +34,7 @@ std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::ve
   return versions;
 }
 
-// What a table says of each step. Both sides may have thousands, so nothing is looked for row by row.
+// Which steps a table records as applied. Indexed, because both sides may have thousands.
 class Said {
  public:
   Said(const ForeignHistory& theirs, const std::vector<KnownStep>& directory)
@@ -56,12 +57,12 @@ class Said {
  private:
   const ForeignHistory& theirs_;
   std::set<std::string> keys_;
-  std::string highest_;  // of a table that is cumulative
+  std::string highest_;  // for a cumulative table
   std::set<std::pair<std::string, std::string>> repeatables_;
 };
 
-// The first version that the table says is applied and the directory does not have: that is another one's, or an older
-// image. nullptr: it has them all.
+// The first applied version that the directory lacks, which suggests another application or an older image. nullptr if
+// there is none.
 const std::string* first_unknown(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
   std::set<std::string> known;
   for (const KnownStep& step : directory) known.insert(step_key(step.id));
@@ -135,14 +136,14 @@ const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, cons
   return found == foreign.end() ? nullptr : &*found;
 }
 
-std::string left_half_way(const ForeignHistory& theirs) {
+std::string dirty_history_message(const ForeignHistory& theirs) {
   const std::string version = !theirs.half_way.empty()  ? theirs.half_way
                               : theirs.versions.empty() ? "(none)"
                                                         : theirs.versions.back();
   const ForeignTool* tool = foreign_tool(theirs.tool);
-  return theirs.tool + " left migration " + version + " half-way: its row in " + theirs.table +
-         " says so. Bring the database into a known state, clear the mark with " +
-         std::string(tool == nullptr ? "the tool's own means" : tool->clears_mark);
+  return theirs.tool + " left migration " + version + " partly applied, according to " + theirs.table +
+         ". Repair the database, clear the dirty state with " +
+         std::string(tool == nullptr ? "that tool" : tool->clears_mark);
 }
 
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
@@ -151,10 +152,10 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
     if (at->value == "zero") return std::vector<KnownStep>{};
     const KnownStep* last = find(directory, *at);
     if (last == nullptr) {
-      return refusal("STEP_UNKNOWN", "The migrations directory has no " + at->value +
-                                         ", which --at names. It ends with " +
-                                         (directory.empty() ? "nothing" : directory.back().id.value) +
-                                         "; `--at zero` adopts nothing and starts afresh.");
+      return refusal("STEP_UNKNOWN",
+                     "--at " + at->value + " is not in the migrations directory, " +
+                         (directory.empty() ? "which is empty" : "which ends with " + directory.back().id.value) +
+                         ". To adopt nothing, use --at zero.");
     }
     return std::vector<KnownStep>(directory.begin(), directory.begin() + (last - directory.data()) + 1);
   }
@@ -164,7 +165,7 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
     if (history.refuses && history.readable) usable.push_back(&history);
   }
   if (usable.size() > 1) {
-    // Where several applications share the database, one table is this directory's.
+    // If several applications share the database, only one table matches this directory.
     std::erase_if(usable, [&](const ForeignHistory* one) {
       return one->versions.empty() || first_unknown(*one, directory) != nullptr;
     });
@@ -175,22 +176,21 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
       which += (which.empty() ? "" : ", ") + history.tool + "'s " + history.table;
     return refusal(
         "NOTHING_TO_ADOPT",
-        (which.empty() || foreign.size() == 1
-             ? "No history table of another tool that can be read was found in this database" +
-                   (which.empty() ? std::string() : " (seen: " + which + ")")
-             : "Several tools' history tables stand in this database: " + which) +
-            ". Say up to which migration everything is applied: syzygy history adopt --at ID (or --at zero).");
+        (which.empty() || foreign.size() == 1 ? "This database has no readable history table of another tool" +
+                                                    (which.empty() ? std::string() : " (found: " + which + ")")
+                                              : "This database has several history tables: " + which) +
+            ". Name the last applied migration: syzygy history adopt --at ID (or --at zero).");
   }
   const ForeignHistory& theirs = *usable.front();
   if (theirs.dirty) {
-    return refusal("FOREIGN_DIRTY", left_half_way(theirs) + ", and adopt again; or say --at ID.");
+    return refusal("FOREIGN_DIRTY",
+                   dirty_history_message(theirs) + ", then rerun this command. Alternatively, pass --at ID.");
   }
   if (const std::string* version = first_unknown(theirs, directory)) {
-    return refusal(
-        "FOREIGN_UNKNOWN_VERSION",
-        theirs.tool + "'s " + theirs.table + " says that " + *version +
-            " is applied, and the migrations directory has no such migration: an older image, or another "
-            "directory. Give the right --dir, or --at ID; --at zero, if that table is another application's.");
+    return refusal("FOREIGN_UNKNOWN_VERSION",
+                   theirs.tool + "'s " + theirs.table + " records " + *version +
+                       " as applied, but the migrations directory has no such migration. Check --dir and the image "
+                       "version, or pass --at ID. If that table belongs to another application, pass --at zero.");
   }
   const Said said(theirs, directory);
   std::vector<KnownStep> adopted;
@@ -213,7 +213,7 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
     if (can_say.possible && says == can_say.version) return drift;
     const bool ours_too = says && ours.contains(*says);
     if (says && !ours_too && find(directory, StepId{*says}) == nullptr) return drift;  // a newer image's
-    // It stayed behind when what is applied was no prefix.
+    // The table was not updated while the applied steps had a gap.
     if (!can_say.possible && (ours_too || !says)) return drift;
   }
   const Said said(kept, directory);
@@ -233,7 +233,7 @@ std::string to_text(const KeptTable& kept) { return kept.tool + " " + kept.table
 std::optional<KeptTable> kept_table(std::string_view text) {
   if (text.empty()) return std::nullopt;
   const auto space = text.find(' ');
-  // As the first version spelled it, which kept no other.
+  // The first release stored only the table, and supported only this tool.
   if (space == std::string_view::npos) return KeptTable{"golang-migrate", std::string(text)};
   return KeptTable{std::string(text.substr(0, space)), std::string(text.substr(space + 1))};
 }
@@ -257,7 +257,7 @@ ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const st
   for (const StepId& id : applied) keys.insert(step_key(id));
   std::size_t prefix = 0;
   while (prefix < directory.size() && keys.erase(step_key(directory[prefix].id)) != 0) ++prefix;
-  // Something applied above a gap, or unknown to this directory, has no place in a single number.
+  // A single version cannot represent a step that is applied above a gap, or that this directory lacks.
   if (!keys.empty()) return {};
   if (prefix == 0) return {true, std::nullopt};
   const std::string version = step_key(directory[prefix - 1].id);

@@ -1,7 +1,7 @@
-// foreign.h - other tools' history tables: which ones we know, what they say, and what of it can be adopted or kept.
+// foreign.h - reads other tools' history tables, adopts them, and keeps them in sync.
 //
-// A tool is recognised by the columns of its table (foreign/tool.h). Only read_foreign() touches the database; the rest
-// is pure.
+// A tool is recognised by the columns of its table (foreign/tool.h). Only read_foreign() and keep() touch the database;
+// the rest is pure. A "kept" table is one that Syzygy updates together with its own history.
 #pragma once
 
 #include <optional>
@@ -16,36 +16,37 @@ namespace syzygy::migration {
 // Finds the tables that may be other tools' histories.
 Query foreign_candidates(const Driver& db);
 
-// `candidates` are the rows of that query.
-// Where the project's settings say which table is its own, and that stands, the tool's others are another project's.
+// `candidates` are the rows of that query. If the project's settings name a table and it exists, that tool's other
+// tables are taken to belong to other projects.
 Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates, const ProjectSchemas& schemas);
 
-// Which steps of the directory stand as applied, in its order. Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION,
-// NOTHING_TO_ADOPT, STEP_UNKNOWN. `at`: everything up to that id instead of what the table says; "zero": nothing.
+// The steps to record as applied, in directory order. `at` overrides the table with everything up to that id; "zero"
+// means nothing. Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION, NOTHING_TO_ADOPT, STEP_UNKNOWN.
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
                                              const std::vector<KnownStep>& directory, const std::optional<StepId>& at);
 
-// The table that says exactly what is adopted, and can be written together with ours from now on. nullptr: none.
+// The table that records exactly the adopted steps and can be kept. nullptr if there is none.
 const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
                                 const std::vector<StepId>& adopted);
 
-// False: a tool that runs programs (Rails, Django), whose history is never that of a directory of SQL files.
+// False for a tool whose migrations are programs (Rails, Django), never a directory of SQL files.
 bool may_be_of_sql_files(const ForeignHistory& theirs);
 
-// "goose left migration 3 half-way: ... clear the mark with ...", to be completed. REQUIRES: theirs.dirty.
-std::string left_half_way(const ForeignHistory& theirs);
+// "goose left migration 3 partly applied, ...", for the caller to complete. REQUIRES: theirs.dirty.
+std::string dirty_history_message(const ForeignHistory& theirs);
 
-// What a kept table says and our history does not, after the other tool has run by itself.
+// How a kept table differs from Syzygy's history after the other tool has run.
 struct Drift {
-  std::vector<KnownStep> applied;  // there, not here
-  std::vector<StepId> reverted;    // here, not there
+  std::vector<KnownStep> applied;  // only in the other tool's table
+  std::vector<StepId> reverted;    // only in Syzygy's history
 
   [[nodiscard]] bool empty() const { return applied.empty() && reverted.empty(); }
 };
-// `applied`: by our history. Versions that neither the directory nor our history knows are a newer image's, no drift.
+// `applied` comes from Syzygy's history. A version that is in neither it nor the directory belongs to a newer image,
+// and is not drift.
 Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directory, const std::vector<StepId>& applied);
 
-// Another tool's table that is written together with ours, and how the fence row spells it.
+// A kept table, and its encoding in the fence row.
 struct KeptTable {
   std::string tool;
   std::string table;
@@ -53,17 +54,17 @@ struct KeptTable {
 std::string to_text(const KeptTable& kept);
 std::optional<KeptTable> kept_table(std::string_view text);
 
-// Writes into a kept table that `step` was applied or reverted. `applied`: by our history, with it. Where the table
-// cannot say it (golang-migrate's single row, and what is applied is no prefix), it is left as it is. REQUIRES: the
-// step's own transaction. Deferred.
+// Records in a kept table that `step` was applied or reverted. `applied` is Syzygy's history including that step. A
+// table that cannot represent it (golang-migrate's single row, after a gap) is left unchanged. Deferred. REQUIRES: the
+// step's transaction.
 Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::vector<KnownStep>& directory,
                const std::vector<StepId>& applied, Duration took, const std::string& who);
 
-// What golang-migrate's single row must say, if it can say it: the version of the last applied step where what is
-// applied is a prefix of the directory. `possible` false: leave the row as it is.
+// The value for golang-migrate's single row: the last applied version, if the applied steps are a prefix of the
+// directory. Otherwise `possible` is false, and the row must not change.
 struct ForeignVersion {
   bool possible = false;
-  std::optional<std::string> version;  // nullopt: nothing is applied, the row goes
+  std::optional<std::string> version;  // nullopt: nothing is applied, so the row is deleted
 };
 ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <map>
 #include <utility>
 
 #include "db/pacing.h"
@@ -27,7 +26,7 @@ std::string ledger_sql(const Driver& db, const std::string& name) {
   return sql;
 }
 
-// What takes a target from the layout before `version` to it.
+// The statements that upgrade the previous layout to `version`.
 std::vector<std::string> layout_sql(const Driver& db, int version) {
   std::vector<std::string> statements;
   std::string text = ledger_sql(db, "layout " + std::to_string(version));
@@ -70,9 +69,9 @@ Sql<int> version_from(const Rows& rows) {
   const int version = rows.empty() ? 0 : std::atoi(rows[0][0].c_str());
   if (version <= kLedgerVersion) return version;
   return std::unexpected(SqlError{SqlError::Kind::kRefused,
-                                  "the tables that Syzygy keeps there have version " + std::to_string(version) +
-                                      ", and this program knows versions up to " + std::to_string(kLedgerVersion) +
-                                      ": a newer syzygy has been here, use that one",
+                                  "Syzygy's tables have version " + std::to_string(version) +
+                                      ", but this program supports versions up to " + std::to_string(kLedgerVersion) +
+                                      "; upgrade syzygy",
                                   "", 0});
 }
 
@@ -313,7 +312,7 @@ Sql<bool> Ledger::prepare(const Identity& here) {
     auto fence = lock_fence(true);
     if (!fence) return std::unexpected(fence.error());
     if (fence->has_value() && is_copied((*fence)->id, here)) {
-      if (auto done = begin_anew(**fence, minted); !done) return std::unexpected(done.error());
+      if (auto done = reset_copied_fence(**fence, minted); !done) return std::unexpected(done.error());
     }
     if (auto done = db_.commit(); !done) return std::unexpected(done.error());
     return true;
@@ -323,15 +322,15 @@ Sql<bool> Ledger::prepare(const Identity& here) {
   return done;
 }
 
-Sql<void> Ledger::begin_anew(const Fence& copied, const std::string& minted) {
+Sql<void> Ledger::reset_copied_fence(const Fence& copied, const std::string& minted) {
   auto done = write(ledger_sql(db_, "begin anew"), {application_, minted});
   if (done) done = forget_claims();
   if (!done) return done;
   return write_audit({"copied", StepId{},
-                      "a copy, a restored dump, or moved to another server: of the target " +
+                      "copied, restored or moved from the target " +
                           (copied.target.empty() ? "without a name" : copied.target) + ", id " + copied.id +
-                          "; from now on id " + minted,
-                      "syzygy", "found when it was prepared", Instant{}, copied.claim.token});
+                          "; new id " + minted,
+                      "syzygy", "detected while preparing the fence", Instant{}, copied.claim.token});
 }
 
 std::string Ledger::fence_sql() const {
@@ -417,7 +416,7 @@ Sql<void> Ledger::write_target(std::string_view name) {
 
 Sql<void> Ledger::forget_claims() {
   if (auto done = write_claim(ClaimRow{}, ClaimRow{}); !done) return done;
-  // The outcomes stay; but the newest is found by its token, and the next one will be low.
+  // The outcomes remain, but the newest is found by its token, and the next token will be low.
   return write(ledger_sql(db_, "forget tokens"), {application_});
 }
 
@@ -502,7 +501,7 @@ std::string Ledger::first_deployment_sql() const {
          t("outcome") + " where application = $1 and outcome = 'succeeded') limit 1";
 }
 
-Sql<bool> Ledger::first_deployment_goes_on() {
+Sql<bool> Ledger::first_deployment_in_progress() {
   auto rows = db_.query(first_deployment_sql(), {application_, std::string(kFirstDeployment)});
   if (!rows) return std::unexpected(rows.error());
   return !rows->empty();
@@ -511,7 +510,7 @@ Sql<bool> Ledger::first_deployment_goes_on() {
 Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
   return write("insert into " + t("audit") +
                    " (application, what, step, detail, who, reason, token, at) select $1, $2, '', "
-                   "'applies everything, whatever its stage', $3, 'no code of this application could run here before', "
+                   "'applies both stages', $3, 'no earlier release has used this database', "
                    "cast($4 as bigint), " +
                    db_.now() + " where not exists (" + first_deployment_sql() + ")",
                {application_, std::string(kFirstDeployment), run.who, text_of(run.token)});

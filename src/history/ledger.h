@@ -1,8 +1,8 @@
-// ledger.h - our own tables in the target, as functions: the fence row, the history, the outcomes, the begun marks.
+// ledger.h - reads and writes Syzygy's tables in the target: the fence row, the history, the outcomes, and the marks of
+// started steps.
 //
-// The same SQL for every database (driver.h). A function that writes says in which transaction it must be called; none
-// begins or ends one, except prepare(). The layout has a version (meta), and a newer one than ours is refused, not
-// read.
+// The SQL is the same for every database (driver.h). Only prepare() begins or ends a transaction; the other writes run
+// in the caller's. The layout is versioned (meta), and a newer one is rejected.
 #pragma once
 
 #include <optional>
@@ -23,30 +23,30 @@ std::string step_key(const StepId& id);
 
 bool is_repeatable(const StepId& id);
 
-// The row that bears `id` was minted in another database than `here`, and came along when that was copied: restored
-// from a dump, or cloned. False where nobody can tell.
+// True if `id` was generated in another database, so that `here` is a clone or a restored dump. False if that cannot be
+// determined.
 bool is_copied(const std::string& id, const Identity& here);
 
 class Ledger {
  public:
   Ledger(Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
 
-  // 0: nothing of ours is here.
+  // 0: Syzygy's tables do not exist.
   Sql<int> version();
-  // Creates and upgrades, in a transaction of its own; a row that was copied along with its database begins anew.
-  // False: another process is at it; look again. `here`: of this database.
+  // Creates or upgrades the tables in its own transaction, and resets a fence row that was copied from another database
+  // than `here`. False: another process is doing so; try again.
   Sql<bool> prepare(const Identity& here);
-  // The minted id of this application's row, if that stands. Outside a transaction, or in any.
+  // The generated id of this application's row, if it exists. Needs no transaction.
   Sql<std::optional<std::string>> id();
 
-  // ---- reads. REQUIRES: version() has been asked, and is not 0; an older layout is read, too.
+  // ---- reads. REQUIRES: version() has returned a value other than 0. Older layouts can be read.
   struct Fence {
     std::string id;
     ClaimRow claim;
     ClaimRow previous;
     bool adopted = false;
-    std::string kept_table;  // another tool's, that we write too
-    std::string target;      // the name that the clusters share for it; empty: nobody has joined or claimed by name yet
+    std::string kept_table;  // another tool's table that is kept in sync
+    std::string target;      // the target's name; empty until the first join or claim that names it
   };
   Sql<std::optional<Fence>> fence();
   // As fence(), locked until the end of the transaction.
@@ -79,22 +79,22 @@ class Ledger {
   // The step is not done, and no run has left it with an unknown outcome.
   [[nodiscard]] Query is_pending(const Step& step) const;
   [[nodiscard]] Query has_reached(const RunInfo& run, const StepId& id, std::string_view reached) const;
-  // The fence row names this table of another tool. If there is one, so many steps are applied.
+  // The fence row names this table of another tool. If there is one, `applied` steps are applied.
   [[nodiscard]] Query keeps(const std::string& kept_table, std::size_t applied) const;
 
   // ---- writes, all deferred (db/connection.h). REQUIRES: a transaction that holds the fence row.
   Sql<void> write_claim(const ClaimRow& claim, const ClaimRow& previous);
   Sql<void> write_ended();
   Sql<void> write_target(std::string_view name);
-  // Nobody can have claimed here: tokens begin anew, and what the row says of the last claim is forgotten.
+  // Resets the token and discards the last claim, for a database in which no claim can be active.
   Sql<void> forget_claims();
   Sql<void> write_begun(const RunInfo& run, const Step& step);
   Sql<void> forget_begun(const StepId& id);
   Sql<void> write_begun_ended(const StepId& id, std::string_view words);
-  // As BegunStep::reached. Of a statement that stands alone it may also be written outside a transaction.
+  // See BegunStep::reached. After a standalone statement it may be written outside a transaction.
   Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached);
-  // The step's row; a down also takes back the up that stood, and a new text of a repeatable one the text before.
-  // REQUIRES: forget_begun().
+  // Inserts the step's row. A down also marks its up as reverted, and a repeatable step its previous version. REQUIRES:
+  // forget_begun().
   Sql<void> write_history(const RunInfo& run, const Step& step, Duration took);
   Sql<void> write_outcome(const RunInfo& run, Outcome outcome);
   Sql<void> write_adopted(const KnownStep& step, std::string_view who);
@@ -105,7 +105,7 @@ class Ledger {
   Sql<void> write_schema(std::string_view who);
   Sql<void> write_audit(const AuditEntry& entry);
   // A first deployment that applies both stages has begun, and no round has succeeded since.
-  Sql<bool> first_deployment_goes_on();
+  Sql<bool> first_deployment_in_progress();
   Sql<void> mark_first_deployment(const RunInfo& run);  // once
 
  private:
@@ -116,7 +116,7 @@ class Ledger {
   [[nodiscard]] std::string first_deployment_sql() const;
   // Marks the applied steps that match `which` as reverted by the newest row of `key`. Both may use $1 and $2 = `key`.
   Sql<void> write_reverted(const std::string& key, std::string_view which);
-  Sql<void> begin_anew(const Fence& copied, const std::string& minted);
+  Sql<void> reset_copied_fence(const Fence& copied, const std::string& minted);
   Sql<std::optional<Fence>> read_fence(const std::string& suffix);
   [[nodiscard]] std::string t(std::string_view name) const { return db_.table(name); }
   Sql<void> write(std::string_view sql, const std::vector<std::string>& params = {});
@@ -124,7 +124,7 @@ class Ledger {
   Driver& db_;
   std::string application_;
   bool has_target_ = true;  // the fence has that column
-  bool failed_ = false;     // the last read did, so the tables may be gone
+  bool failed_ = false;     // the last read failed, so the tables may be gone
 };
 
 }  // namespace syzygy::migration

@@ -21,7 +21,7 @@ namespace syzygy::migration {
 struct KnownStep {
   StepId id;
   std::string content;  // of the up direction
-  // What the other tool's own row of it would say; empty where the directory is not that tool's.
+  // The values for the other tool's row; empty if the directory is not in its format.
   std::string name = {};      // "add_email"
   std::string script = {};    // "V4__add_email.sql"
   std::string checksum = {};  // Flyway's, Atlas'
@@ -30,19 +30,19 @@ struct KnownStep {
 };
 std::vector<KnownStep> known_steps(const std::vector<Migration>& directory);
 
-// Who applies, and under which grant.
+// The applier and its election.
 struct RunInfo {
   RoundId round;
   Token token;
   IncarnationId incarnation;
   std::string who;                   // "eu-west (host ci-7, user deploy)": goes into the history
-  bool first_deployment = false;     // of a plan of both stages: its first step leaves the mark that Beginning tells
+  bool first_deployment = false;     // applies both stages; its first step records that for Beginning
   std::vector<KnownStep> directory;  // all of it, in order: needed while another tool's table is kept
 
   [[nodiscard]] Grant grant() const { return {round, token, incarnation}; }
 };
 
-// A row of the history that stands: applied, and not reverted since. An adopted one has no stage (plan.h).
+// A step that is applied and has not been reverted. An adopted one has no stage (plan.h).
 struct AppliedRow {
   AppliedStep step;
   std::string who;
@@ -52,15 +52,15 @@ struct AppliedRow {
   Token token;
 };
 
-// A step outside a transaction that was begun: its mark. It leaves here when it is in the history.
+// The mark of a non-transactional step that was started. It is removed when the step enters the history.
 struct BegunStep {
   StepId id;
   Direction direction = Direction::kUp;
   RoundId round;
   Token token;
   Instant at;
-  std::string ended;         // the database's words, where it is known to have failed, or the operator's who looked
-  std::string reached = {};  // how far it had come for certain, for who begins it anew; empty: nowhere
+  std::string ended;         // the database's error or the operator's note; empty if the outcome is unknown
+  std::string reached = {};  // the last committed position, from which to resume; empty: none
 
   friend bool operator==(const BegunStep&, const BegunStep&) = default;
 };
@@ -75,13 +75,13 @@ struct OutcomeRow {
   friend bool operator==(const OutcomeRow&, const OutcomeRow&) = default;
 };
 
-// Who claimed the target last, and whether that run can still do something.
+// A claim on the target, and whether its run can still change anything.
 struct ClaimRow {
-  Token token;  // 0: nobody ever
+  Token token;  // 0: never claimed
   IncarnationId incarnation;
   RoundId round;
   bool fenced = true;
-  bool ended = true;  // an unfenced run whose end is confirmed; a fenced one needs no end
+  bool ended = true;  // false only for an unfenced run whose end is unconfirmed
 
   friend bool operator==(const ClaimRow&, const ClaimRow&) = default;
 };
@@ -91,16 +91,15 @@ struct ForeignHistory {
   std::string tool;                        // "golang-migrate", "goose", "dbmate", "Flyway", ...
   std::string table;                       // as it is to be named in SQL
   std::vector<std::string> versions = {};  // applied, ascending; golang-migrate has one, the highest
-  bool cumulative = false;                 // one version stands for itself and everything below
-  bool dirty = false;                      // the other tool left a migration half-way
-  bool kept = false;                       // adopted: we write it together with ours where it can say what happened
-  bool readable = true;                    // false: only its presence is known (adopt --at is the way)
-  bool refuses = true;                     // `migrate` refuses beside it while ours is empty (refuses_unadopted)
+  bool cumulative = false;                 // a version implies all lower ones
+  bool dirty = false;                      // the other tool left a migration partly applied
+  bool kept = false;                       // adopted, and kept in sync as far as its format allows
+  bool readable = true;                    // false: it can only be detected, so adopt needs --at
+  bool refuses = true;                     // it blocks `migrate` until adopted (refuses_unadopted)
   std::string baseline = {};               // everything up to this version counts as applied; empty: none
   std::vector<std::pair<std::string, std::string>> repeatables = {};  // Flyway's R__: script and checksum
-  std::string half_way = {};  // the dirty one, where the table says it beside `versions`
-  std::vector<std::string> scripts =
-      {};  // of `versions`, at the same positions, where several files may have one number
+  std::string half_way = {};              // the partly applied version, if it is not in `versions`
+  std::vector<std::string> scripts = {};  // the file of each of `versions`, if several files can share a number
 };
 
 // The history describes another schema than the one in which this session would create objects.
@@ -112,20 +111,20 @@ struct OtherSchema {
 
 inline constexpr std::size_t kRecentMax = 256;
 
-// All of it read in one snapshot of the database.
+// Everything here is read in one database snapshot.
 struct Snapshot {
   bool prepared = false;  // false: no fence here yet, and everything below but `foreign` is empty
   std::string id;
   std::string target;  // the name in the fence row; empty: none yet
   ClaimRow claim;
   std::vector<AppliedRow> applied;  // in the order in which they were applied
-  // The last thing that happened to each step, up or down: newest first, at most kRecentMax (what a join brings).
-  // Without those that have no stage (adopted ones).
+  // The latest up or down of each step, for a join: newest first, at most kRecentMax. Adopted steps have no stage and
+  // are omitted.
   std::vector<Step> recent;
   std::vector<BegunStep> begun;
   std::optional<OutcomeRow> last_outcome;
   std::optional<OutcomeRow> outcome;   // of the round that was asked for
-  bool adopted = false;                // adopt() was called: other tools' tables are settled
+  bool adopted = false;                // adopt() was called, so other tools' tables no longer block a run
   std::optional<Beginning> beginning;  // nullopt: this application has used the database
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
@@ -147,11 +146,11 @@ struct HistoryEntry {
   Duration took{0};
   RoundId round;
   Token token;
-  bool reverted = false;  // an up that a later down took back
+  bool reverted = false;  // an up that a later down reverted
   bool adopted = false;
 };
 
-// What was done by hand: break-glass, accept, adopt.
+// A manual action, such as break-glass, accept or adopt.
 struct AuditEntry {
   std::string what;
   StepId step;

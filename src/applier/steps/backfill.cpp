@@ -1,8 +1,7 @@
 // backfill.cpp - the backfill that `split` writes, run batch by batch.
 //
-// Each batch is a transaction that the fence's row guards, like an atomic step, and leaves in the step's mark how far
-// the table is filled. So nothing of it is ever in doubt: whoever has the claim goes on there. The mark names no round,
-// for no round has to answer for it.
+// Each batch is a fenced transaction that records its position in the step's mark. The outcome is therefore never
+// unknown, and the next applier resumes there. The mark names no round, because no round has to resolve it.
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -16,12 +15,12 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kPage = "page ";
-constexpr std::string_view kGoesOn = "a backfill that was stopped; the next run goes on where it stood";
-constexpr std::uint64_t kPagesMin = 16;  // fewer would cost more than they fill
-constexpr Duration kBatchAim{8};         // its rows are locked for so long
-constexpr Duration kRowWait{20};         // for a row of somebody else's, while those of this batch are locked
+constexpr std::string_view kResumes = "the backfill was interrupted; the next run resumes it";
+constexpr std::uint64_t kPagesMin = 16;  // smaller batches are mostly overhead
+constexpr Duration kBatchAim{8};         // the target for how long its rows stay locked
+constexpr Duration kRowWait{20};         // for a locked row, while the batch holds others
 constexpr int kRowsMoved = 1'000;
-constexpr int kSearchesMax = 100;  // for rows that were moved behind its back
+constexpr int kSearchesMax = 100;  // for rows that updates moved to finished pages
 
 void warn_about(const SideEffects& effects, const Backfill& backfill, const OnProgress& progress) {
   const auto warn = [&](const std::string& text) {
@@ -72,14 +71,14 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
     RunInfo nobody = run;
     nobody.round = RoundId{};
     auto done = ledger_.write_begun(nobody, step.step);
-    if (done) done = ledger_.write_begun_ended(step.step.id, kGoesOn);
+    if (done) done = ledger_.write_begun_ended(step.step.id, kResumes);
     if (done) done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, layout));
     if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
     return done;
   };
   auto ended = in_transaction(context,
                               {.points = {"target_begun_before_commit", "target_begun_after_commit"},
-                               .left = Left::kGoesOn,
+                               .left = Left::kResumes,
                                .statement = index},
                               begin);
   if (ended) return std::move(*ended);
@@ -90,16 +89,16 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
   expect_mark();
   warn_about(effects, backfill, progress);
   if (page > 0) {
-    tell(progress, {.kind = Progress::Kind::kNotice,
-                    .text = "goes on at page " + std::to_string(page) + " of " + std::to_string(layout.pages) +
-                            ", where an earlier run stood: " + what,
-                    .blocker = std::nullopt});
+    tell(progress,
+         {.kind = Progress::Kind::kNotice,
+          .text = "resuming at page " + std::to_string(page) + " of " + std::to_string(layout.pages) + ": " + what,
+          .blocker = std::nullopt});
   }
 
-  const RunOptions heard = run_options(context, what, GivesWay::kNever);
+  const RunOptions heard = run_options(context, what, YieldPolicy::kNever);
   Duration tell_at = options_.tell_after;
   const auto tell_how_far = [&] {
-    Beside seen;
+    StatementStatus seen;
     seen.done = std::min(1.0, static_cast<double>(page) / static_cast<double>(layout.pages + 1));
     seen.phase = "page " + std::to_string(std::min(page, layout.pages)) + " of " + std::to_string(layout.pages);
     heard.on_seen(seen);
@@ -110,7 +109,7 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
   };
 
   Duration worked{0};  // the last batch
-  // One transaction of ours with one statement; nullopt: committed.
+  // One transaction with one statement. nullopt: committed.
   const auto batch = [&](const std::function<std::string(int attempt)>& statement, Duration row_wait,
                          const std::function<Sql<void>()>& then) -> Ended {
     Waiting waiting(options_, {});
@@ -125,7 +124,7 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
     };
     Ended stopped = in_transaction(context,
                                    {.points = {"target_batch_before_commit", "target_batch_after_commit"},
-                                    .left = Left::kGoesOn,
+                                    .left = Left::kResumes,
                                     .waiting = &waiting,
                                     .what = what,
                                     .flushes = false},
@@ -156,13 +155,13 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
       if (worked > kBatchAim * 2) pages = pages / 2;
       pages = std::max(pages, pages_min);
       tell_how_far();
-      // The others' queries, the standbys and whoever wants to claim have their turn.
+      // Leaves time for other queries, the standbys and claimers.
       static_cast<void>(pause(std::max(Duration{1}, std::min(worked, kBatchAim) / 2), stop));
     }
     auto found = read_layout(*db_, backfill.table);
-    if (!found) return result_of({std::move(found.error()), index, ""}, step, Left::kGoesOn);
+    if (!found) return result_of({std::move(found.error()), index, ""}, step, Left::kResumes);
     if (found->files == layout.files) break;
-    layout = std::move(*found);  // somebody has written it anew meanwhile: what was not filled may stand anywhere
+    layout = std::move(*found);  // the table was rewritten, so unfilled rows can be on any page
     page = 0;
   }
 
@@ -177,12 +176,12 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
     };
     if (auto stopped = batch(rest, options_.lock_timeout, count)) return std::move(*stopped);
   }
-  if (!all) {  // what is set is no value that ends the search: then as the file says it
+  if (!all) {  // filled rows still match the condition: run the statement as written
     const auto whole = [&](int) { return fills + backfill.where; };
     if (auto stopped = batch(whole, options_.lock_timeout, {})) return std::move(*stopped);
   }
 
-  return record_applied(context, Guard::kClaim, Left::kGoesOn, since(started));
+  return record_applied(context, Guard::kClaim, Left::kResumes, since(started));
 }
 
 }  // namespace syzygy::migration

@@ -48,7 +48,7 @@ ApplyResult GuardedTarget::apply_with_verified_swaps(const Context& context) {
     if (ended) return without_constraints(std::move(*ended));
     verified.emplace_back(index, std::move(validation));
   }
-  return without_constraints(step.step.atomic ? apply_atomic(context) : apply_outside(context));
+  return without_constraints(step.step.atomic ? apply_atomic(context) : apply_non_transactional(context));
 }
 
 }  // namespace syzygy::migration

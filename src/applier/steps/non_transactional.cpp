@@ -27,7 +27,7 @@ LockRequest locks_of_unit(const PlannedStep& step, std::size_t index) {
 
 }  // namespace
 
-ApplyResult GuardedTarget::apply_outside(const Context& context) {
+ApplyResult GuardedTarget::apply_non_transactional(const Context& context) {
   const PlannedStep& step = context.step;
   if (break_glass_) return run_outside(context, true);  // the step lock is held already
   if (auto connected = db_->connect(); !connected) return Lost{connected.error()};
@@ -52,7 +52,7 @@ ApplyResult GuardedTarget::apply_outside(const Context& context) {
   }
   ApplyResult result = run_outside(context, true);
   if (!db_->connected()) return result;
-  // The session must not keep the lock: where it cannot be given back, the session goes.
+  // If the lock cannot be released, closing the session releases it.
   if (auto released = db_->release_step_lock(); !released) db_->disconnect();
   return result;
 }
@@ -69,11 +69,10 @@ Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recover
           (*builder)->session + " is still building this index after " + in_words(since(began)) + " (--lock-patience)",
           "", 0});
     }
-    tell(context.progress,
-         {.kind = Progress::Kind::kBlocked,
-          .text = "another session is building this index; waiting for its end: " + (*builder)->session,
-          .blocker = *builder,
-          .waited = since(began)});
+    tell(context.progress, {.kind = Progress::Kind::kBlocked,
+                            .text = "waiting for another session to finish building this index: " + (*builder)->session,
+                            .blocker = *builder,
+                            .waited = since(began)});
     if (!pause(options_.poll_interval, context.stop)) {
       return std::unexpected(SqlError{SqlError::Kind::kCancelled, "stopped", "", 0});
     }
@@ -82,7 +81,7 @@ Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recover
   if (!dropped) return std::unexpected(dropped.error());
   for (const std::string& name : *dropped) {
     report(context.progress, Progress::Kind::kIndexDropped,
-           "dropped the INVALID index " + name + " that an earlier build left; building it anew");
+           "dropped the INVALID index " + name + " left by an earlier build; rebuilding it");
   }
   return {};
 }
@@ -99,8 +98,8 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_alone(const Conte
     if (!rest) return refused(rest.error());
     if (*rest) {
       report(context.progress, Progress::Kind::kNotice,
-             "an earlier run was stopped in the middle of this statement; finishing it: " + **rest);
-      if (auto done = db_->run(**rest, run_options(context, **rest, GivesWay::kNever)); !done)
+             "completing a statement that an earlier run left unfinished: " + **rest);
+      if (auto done = db_->run(**rest, run_options(context, **rest, YieldPolicy::kNever)); !done)
         return refused(done.error());
       return {};
     }
@@ -148,13 +147,13 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Contex
   const bool alone = !inside && end == index + 1;
   const bool direct = db_->why_no_step_lock().empty();
   Waiting waiting(options_, inside ? LockRequest{} : locks_of_unit(step, index));
-  // What may not be run again is not cut short either, as long as no session waits behind it. A pooler hides that.
+  // A statement that cannot be repeated keeps waiting as long as it blocks no session. A pooler hides whether it does.
   const bool patient =
       alone && direct && options_.lock_timeout.count() > 0 && commits_itself(step, index) == Commits::kLikely;
   const bool repeatable = alone && is_one_change(step, index);
-  const GivesWay gives_way = patient      ? GivesWay::kWhileItWaits
-                             : repeatable ? GivesWay::kToThoseBehind
-                                          : GivesWay::kNever;
+  const YieldPolicy gives_way = patient      ? YieldPolicy::kWhileWaiting
+                                : repeatable ? YieldPolicy::kToBlockedSessions
+                                             : YieldPolicy::kNever;
   for (int attempt = 1;; ++attempt) {
     if (auto free = wait_until_free(context, waiting); !free) return free;
     // CONCURRENTLY blocks no reads or writes, but waits for all other transactions. A lock timeout would fail it there
@@ -181,7 +180,8 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Contex
     Refused& refused = done.error();
     if (patient && refused.error.kind == SqlError::Kind::kGaveWay) {
       refused.error = {SqlError::Kind::kLockTimeout,
-                       "it waited for a lock, and others waited behind it for longer than --lock-timeout", "55P03", 0};
+                       "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock",
+                       "55P03", 0};
     }
     if (patient) waiting.limit = std::clamp(since(began), Duration{1}, std::max(waiting.limit, Duration{1}));
     if (refused.unfinished || inside || leaves_unnamed_index(step, index)) return done;
@@ -189,8 +189,9 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Contex
   }
 }
 
-std::expected<void, GuardedTarget::Refused> GuardedTarget::statements_outside(const Context& context, std::size_t from,
-                                                                              std::size_t& finished) {
+std::expected<void, GuardedTarget::Refused> GuardedTarget::run_remaining_statements(const Context& context,
+                                                                                    std::size_t from,
+                                                                                    std::size_t& finished) {
   const PlannedStep& step = context.step;
   finished = from;
   for (std::size_t i = 0; i < from; ++i) {
@@ -202,7 +203,7 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::statements_outside(co
     if (auto done = run_unit(context, i, end); !done) return done;
     if (db_->in_transaction()) continue;
     finished = end;
-    // The next run resumes here. If the file has set a role that may not write this, that run knows less.
+    // The next run resumes here. If the file has set a role that may not write this, it resumes earlier.
     if (finished < step.statements.size()) {
       static_cast<void>(ledger_.write_reached(context.run, step.step.id, reached_statements(step, finished)));
     }
@@ -217,7 +218,7 @@ ApplyResult GuardedTarget::record_failed(const Context& context, Guard guard, co
   if (error.kind == SqlError::Kind::kLost) return result_of(refused, step, Left::kSome);
   db_->rollback();  // a transaction that the file itself began
   // The mark stays as it is, which says that the outcome is unknown.
-  if (refused.unfinished) return result_of(refused, step, Left::kNobodyKnows);
+  if (refused.unfinished) return result_of(refused, step, Left::kUnknownPart);
   const bool untouched = finished == 0 && error.kind == SqlError::Kind::kCancelled && error.words == kStopped;
   // A position, even that of the first statement, lets the next applier of this round resume a stopped step.
   const bool resumable = error.kind == SqlError::Kind::kCancelled && !leaves_unnamed_index(step, finished);
@@ -235,7 +236,7 @@ ApplyResult GuardedTarget::record_failed(const Context& context, Guard guard, co
       {context.run, step, context.options, {}, {}},
       {.points = {"target_mark_before_commit", "target_mark_after_commit"}, .left = Left::kSome, .guard = guard},
       mark));
-  return result_of(refused, step, untouched ? Left::kNothing : reached.empty() ? Left::kSome : Left::kGoesOn);
+  return result_of(refused, step, untouched ? Left::kNothing : reached.empty() ? Left::kSome : Left::kResumes);
 }
 
 ApplyResult GuardedTarget::run_outside(const Context& context, bool fenced) {
@@ -266,13 +267,13 @@ ApplyResult GuardedTarget::run_outside(const Context& context, bool fenced) {
   if (ended) return std::move(*ended);
   if (from > 0) {
     report(context.progress, Progress::Kind::kNotice,
-           "goes on with statement " + std::to_string(from + 1) + " of " + std::to_string(step.statements.size()) +
-               ": what stands before it was done by an earlier run");
+           "resuming at statement " + std::to_string(from + 1) + " of " + std::to_string(step.statements.size()) +
+               "; an earlier run applied the preceding ones");
   }
 
   const Guard guard = fenced ? Guard::kStepLock : Guard::kClaim;
   std::size_t finished = 0;
-  if (auto done = statements_outside(context, from, finished); !done) {
+  if (auto done = run_remaining_statements(context, from, finished); !done) {
     return record_failed(context, guard, done.error(), finished);
   }
   SYZYGY_KILL_POINT("target_outside_statements_done");

@@ -55,12 +55,12 @@ Sql<void> GuardedTarget::submit_statements(const Context& context, std::size_t f
 ApplyResult GuardedTarget::apply_atomic(const Context& context) {
   const PlannedStep& step = context.step;
   for (std::size_t i = 0; i < step.statements.size(); ++i) {
-    // A second look after the parser's: such a statement would end the transaction that guards it, and let the rest
-    // through.
+    // A second check after the parser's: such a statement would end the fenced transaction, and the rest would run
+    // unfenced.
     if (bracket_of(step.statements[i].text) == Bracket::kNone) continue;
     return result_of({{SqlError::Kind::kRefused,
-                       "transaction control in a step that is to run in one transaction (it would end the transaction "
-                       "that guards it); take it out, or write -- syzygy:no-transaction into the file",
+                       "transaction control is not allowed in a transactional migration; remove the statement, or add "
+                       "-- syzygy:no-transaction to the file",
                        "", 0},
                       i,
                       ""},
@@ -86,7 +86,7 @@ ApplyResult GuardedTarget::apply_atomic(const Context& context) {
   auto ended = in_transaction(context,
                               {.points = {"target_step_before_commit", "target_step_after_commit"},
                                .waiting = &waiting,
-                               .gives_way = GivesWay::kToThoseBehind,
+                               .gives_way = YieldPolicy::kToBlockedSessions,
                                .announces = true,
                                .prelude = prelude_of(step)},
                               body);

@@ -50,7 +50,7 @@ GuardedTarget::Ended GuardedTarget::run_on_behalf(const Context& context, std::s
 
 GuardedTarget::Ended GuardedTarget::validate(const Context& context, std::size_t index, const Validation& validation) {
   if (auto ended = run_on_behalf(context, index, {validation.drop(), validation.add()}, Left::kNothing)) return ended;
-  Ended ended = run_on_behalf(context, index, {validation.validate()}, Left::kGoesOn);
+  Ended ended = run_on_behalf(context, index, {validation.validate()}, Left::kResumes);
   auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
   const std::string remains =
       "Until the migration is rerun, a temporary constraint rejects updates of the rows that "
@@ -62,7 +62,7 @@ GuardedTarget::Ended GuardedTarget::validate(const Context& context, std::size_t
   }
   if (failed == nullptr) return ended;
 
-  failed->nothing_left = !run_on_behalf(context, index, {validation.drop()}, Left::kGoesOn);
+  failed->nothing_left = !run_on_behalf(context, index, {validation.drop()}, Left::kResumes);
   failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->words;
   // Class 22 is a value that does not convert, class 23 a row that violates the constraint.
   const bool about_rows = failed->sql_state.starts_with("22") || failed->sql_state.starts_with("23");
@@ -76,7 +76,7 @@ GuardedTarget::Ended GuardedTarget::validate(const Context& context, std::size_t
 ApplyResult GuardedTarget::apply_validation(const Context& context, std::size_t index, const Validation& validation) {
   const auto started = Steady::now();
   if (auto ended = validate(context, index, validation)) return std::move(*ended);
-  return record_applied(context, Guard::kClaim, Left::kGoesOn, since(started));
+  return record_applied(context, Guard::kClaim, Left::kResumes, since(started));
 }
 
 }  // namespace syzygy::migration

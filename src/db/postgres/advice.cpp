@@ -12,7 +12,7 @@ void add(std::vector<std::string>& statements, std::string statement) {
   if (std::ranges::find(statements, statement) == statements.end()) statements.push_back(std::move(statement));
 }
 
-// Only whoever owns them changes tables. A superuser's membership is nothing to give away.
+// Only the owner can alter a table. Never advise granting membership in a superuser role.
 std::string become_owner(const std::string& owner, bool superuser, const std::string& table, const std::string& role) {
   return superuser ? "ALTER TABLE " + table + " OWNER TO " + role : "GRANT " + owner + " TO " + role;
 }
@@ -22,10 +22,10 @@ bool is_data(ActionKind kind) {
          kind == ActionKind::kTruncate || kind == ActionKind::kSelect;
 }
 
-// Collects what the actions of one statement need and this role has not.
-class StatementRights {
+// Collects the privileges that a statement needs and this role lacks.
+class MissingPrivileges {
  public:
-  explicit StatementRights(Driver& db) : db_(db) {}
+  explicit MissingPrivileges(Driver& db) : db_(db) {}
 
   std::vector<std::string> lacking(const std::vector<Action>& actions) {
     look(actions);
@@ -44,7 +44,7 @@ class StatementRights {
     }
   }
 
-  // Where something new goes.
+  // Checks the schema or database in which an object is created.
   void look_at_place(const Action& action) {
     if (action.object.kind == ObjectKind::kNone) return;
     const bool in_database = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;
@@ -65,7 +65,7 @@ class StatementRights {
   enum class Need { kOwner, kData, kReferences };
   void look_at_table(const ObjectName& name, Need need) {
     if (name.name.empty()) return;
-    // CASE: else the server may ask for the right before it has looked at the kind, and refuses what is no sequence.
+    // CASE forces the order: the privilege function fails on anything but a sequence.
     auto rows = db_.query(
         "select pg_catalog.quote_ident(current_user), pg_catalog.format('%I.%I', n.nspname, c.relname), "
         "pg_catalog.quote_ident(n.nspname), pg_catalog.has_schema_privilege(n.oid, 'usage'), "
@@ -101,12 +101,12 @@ class StatementRights {
 
 std::string run_by_administrator(const std::vector<std::string>& statements) {
   if (statements.empty()) return "";
-  return "The owner, or an administrator, can run:\n  " + joined(statements) + ";";
+  return "The owner or an administrator can run:\n  " + joined(statements) + ";";
 }
 
-// A statement that was ended by a time limit. Ours have none, where this program can lift it.
+// Advice after a statement timeout. Syzygy disables that timeout wherever it can.
 std::string advice_on_timeout(Driver& db, bool asked_for) {
-  // Whose setting it is; of several the nearest counts.
+  // Finds where the timeout is set. The most specific setting applies.
   auto rows = db.query(
       "select pg_catalog.current_setting('statement_timeout'), coalesce((select case "
       "when s.setrole = 0 then 'ALTER DATABASE ' || pg_catalog.quote_ident(d.datname) "
@@ -121,10 +121,10 @@ std::string advice_on_timeout(Driver& db, bool asked_for) {
   if (!rows || rows->empty() || rows->front()[0] == "0") return "";
   const Row& row = rows->front();
   const std::string limit = "This session has a statement_timeout of " + row[0];
-  if (asked_for) return limit + ", which the address in --database asks for.";
+  if (asked_for) return limit + ", which is set in the --database URL.";
   return limit +
-         ", and through a pooler it cannot be lifted. Give --database the server's own address, or run, for the "
-         "sessions that the pooler makes from then on:\n  " +
+         ", which cannot be disabled through a pooler. Set --database to the server's own address, or disable it for "
+         "the pooler's new sessions:\n  " +
          row[1] + " SET statement_timeout = 0;";
 }
 
@@ -136,7 +136,7 @@ std::string joined(const std::vector<std::string>& statements) {
   return all;
 }
 
-Sql<std::vector<std::string>> missing_on_ours(Driver& db, const std::string& schema) {
+Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema) {
   auto rows = db.query(
       "select pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database()), "
       "pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create'), "
@@ -171,10 +171,10 @@ Sql<std::vector<std::string>> missing_on_ours(Driver& db, const std::string& sch
 std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for) {
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
   if (error.kind != SqlError::Kind::kRights) return "";
-  auto missing = missing_on_ours(db, schema);
+  auto missing = missing_grants(db, schema);
   if (!missing) return "";
   if (!missing->empty()) return run_by_administrator(*missing);
-  // Every right, and yet refused: the tables are to be brought up to date, which is their owner's to do.
+  // No privilege is missing, so the tables need an upgrade, which only their owner can run.
   auto rows = db.query(
       "select pg_catalog.quote_ident(o.rolname), o.rolsuper, pg_catalog.quote_ident(current_user) "
       "from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
@@ -184,8 +184,8 @@ std::string advice_on_ours(Driver& db, const SqlError& error, const std::string&
   if (!rows || rows->empty()) return "";
   const Row& row = rows->front();
   if (row[1] == "t") {
-    return "Its tables belong to " + row[0] + ", who alone can bring them up to date: run this command once as " +
-           row[0] + ".";
+    return "Syzygy's tables belong to " + row[0] +
+           ", and only their owner can upgrade them. Run this command once as " + row[0] + ".";
   }
   return run_by_administrator({"GRANT " + row[0] + " TO " + row[2]});
 }
@@ -195,8 +195,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
   // invalid_transaction_termination, active_sql_transaction
   if (atomic && (error.state == "2D000" || error.state == "25001")) {
-    return "It cannot run in the transaction that a step has. Let this one run without: write -- syzygy:no-transaction "
-           "into the file.";
+    return "This statement cannot run in the migration's transaction. Add -- syzygy:no-transaction to the file.";
   }
   const Action& action = meaning.actions.front();
   const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
@@ -207,7 +206,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning
            sql_name(action.object) + " DROP CONSTRAINT " + sql_name(action.part) + ";";
   }
   if (error.kind != SqlError::Kind::kRights) return "";
-  return run_by_administrator(StatementRights(db).lacking(meaning.actions));
+  return run_by_administrator(MissingPrivileges(db).lacking(meaning.actions));
 }
 
 }  // namespace syzygy::migration

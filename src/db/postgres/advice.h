@@ -1,8 +1,7 @@
-// advice.h - what stands behind a refusal of PostgreSQL's, and the command that helps, whole: it can be typed
-// as it is printed.
+// advice.h - explains an error from PostgreSQL, with a command that fixes it and works as printed.
 //
-// It asks the database's own catalogue, through a driver that is connected and in no transaction. Where nothing better
-// is known than the server's words, the advice is empty.
+// It queries the catalog, so the driver must be connected and outside a transaction. The advice is empty if it could
+// add nothing to the server's message.
 #pragma once
 
 #include <string>
@@ -12,14 +11,13 @@
 
 namespace syzygy::migration {
 
-// What this role lacks on the schema in which Syzygy keeps its tables, for all that a run does there, as statements
-// that give it. Empty: nothing.
-Sql<std::vector<std::string>> missing_on_ours(Driver& db, const std::string& schema);
+// The GRANT statements that this role needs in order to use Syzygy's tables. Empty if it has every privilege.
+Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& schema);
 
-// About a call of ours that was refused. `limit_asked_for`: a statement_timeout is the wish of the address.
+// For an error in Syzygy's own SQL. `limit_asked_for`: the URL sets statement_timeout.
 std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
 
-// About a statement of a migration. `atomic`: it ran in the step's transaction.
+// For a statement of a migration. `atomic`: it ran in the step's transaction.
 std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning& meaning, bool atomic,
                                 bool limit_asked_for);
 

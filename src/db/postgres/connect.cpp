@@ -19,7 +19,7 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr Duration kConnectTurn{50};  // between two looks at the reasons to stop
+constexpr Duration kConnectTurn{50};  // between two checks for a stop request
 constexpr Duration kLookAgain{200};
 
 using address::Pairs;
@@ -45,8 +45,7 @@ std::expected<std::vector<std::string>, std::string> looked_up(const std::string
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &found); error != 0) {
-    return std::unexpected("the name of the host " + printable(host, 200) + " is not known (" + ::gai_strerror(error) +
-                           ")");
+    return std::unexpected("could not resolve the host " + printable(host, 200) + " (" + ::gai_strerror(error) + ")");
   }
   std::vector<std::string> numeric;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
@@ -59,7 +58,7 @@ std::expected<std::vector<std::string>, std::string> looked_up(const std::string
   return numeric;
 }
 
-// "host=a,b port=1,2" one by one. libpq does so itself, but does not tell when it waits for one that is silent.
+// Splits "host=a,b port=1,2" by host. libpq does so too, but does not report when it is waiting for a silent one.
 std::vector<Pairs> hosts_of(const Pairs& keywords) {
   Pairs all = keywords;
   const std::string* host = find(all, "host");
@@ -91,7 +90,7 @@ std::expected<PostgresConnection, NotConnected> attempt(const std::string& conni
       PQsetErrorVerbosity(connection.get(), PQERRORS_DEFAULT);
       return connection;
     }
-    if (quit.stop_requested()) return std::unexpected(NotConnected{"stopped while it connected", ""});
+    if (quit.stop_requested()) return std::unexpected(NotConnected{"stopped while connecting", ""});
     if (timeout.count() > 0 && deadline.over()) {
       const auto seconds = std::chrono::ceil<std::chrono::seconds>(timeout).count();
       return std::unexpected(NotConnected{"no answer within " + std::to_string(seconds) + " s", ""});
@@ -163,7 +162,7 @@ NotConnected read_verbose(std::string_view said) {
     std::string line(said.substr(0, said.find('\n')));
     said.remove_prefix(std::min(said.size(), line.size() + 1));
     if (names_source(line)) continue;
-    // A severity, two spaces, the state. Where libpq speaks there is one space.
+    // The server sends a severity, two spaces and the SQLSTATE. libpq's own messages have one space.
     const std::size_t gap = line.find(":  ");
     if (gap != std::string::npos && is_state(std::string_view(line).substr(gap + 3, 5)) &&
         std::string_view(line).substr(gap + 8).starts_with(": ")) {
@@ -190,7 +189,7 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
   address.place = "PostgreSQL " + printable(database, 100) + " at " +
                   (read->host.empty() ? "the local socket" : printable(read->host, 200)) +
                   (read->port.empty() ? "" : ":" + printable(read->port));
-  // A server that vanished without a word is noticed within half a minute instead of two hours.
+  // Keepalives detect a vanished server within half a minute instead of two hours.
   const std::pair<const char*, const char*> unless_given[] = {
       {"application_name", "syzygy"}, {"keepalives_idle", "10"},     {"keepalives_interval", "5"},
       {"keepalives_count", "4"},      {"tcp_user_timeout", "30000"},
@@ -198,7 +197,7 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
   for (const auto& [keyword, value] : unless_given) {
     if (!read->has(keyword)) read->keywords.emplace_back(keyword, value);
   }
-  // From the environment: here, so that each of several hosts is tried by itself.
+  // Copies the hosts from the environment, so that each is tried separately.
   if (!read->has("host") && !read->has("hostaddr") && !read->has("service") && !read->host.empty()) {
     read->keywords.emplace_back("host", read->host);
     if (!read->has("port") && !read->port.empty()) read->keywords.emplace_back("port", read->port);
@@ -216,7 +215,7 @@ Result<PostgresAddress> read_postgres_url(const std::string& url, Duration conne
 
 std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAddress& address,
                                                                 const std::stop_token& quit) {
-  std::optional<NotConnected> first;  // of several refusals the server's own, else the first
+  std::optional<NotConnected> first;  // the first error from a server, or else the first of any kind
   const address::SecretFiles files(address.keywords);
   for (const Pairs& host : hosts_of(address.keywords)) {
     Pairs one = host;
@@ -252,7 +251,7 @@ std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAd
 }
 
 Error to_error(const PostgresAddress& address, const NotConnected& why) {
-  // Starting, stopping, restarting, or without room for one more: there may be an answer in a moment.
+  // The server is starting, stopping or out of connections, so a retry may succeed.
   const bool soon = why.state.empty() || why.state.starts_with("57P") || why.state.starts_with("53");
   Error error;
   error.code = soon ? ErrorCode::kUnavailable : ErrorCode::kPermissionDenied;
@@ -260,7 +259,7 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   error.message = address.place +
                   (why.state.empty() ? " cannot be reached: "
                    : soon            ? " is not ready: "
-                                     : " refuses: ") +
+                                     : " rejected the connection: ") +
                   sentence(why.words);
   if (why.no_password) {
     error.message += " Run that command in a shell: it must print only the password, and exit 0.";
@@ -268,12 +267,11 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
     error.message += " Check the user in --database and the output of --password-command.";
   } else if (why.state.starts_with("28")) {
     error.message +=
-        " Correct the user or the password in --database: what is special in them is written as %40 and the "
-        "like.";
+        " Check the user and password in --database. Special characters must be percent-encoded, such as %40 for @.";
   } else if (why.state == "3D000") {
-    error.message += " Correct its name in --database, or create it.";
+    error.message += " Check the database name in --database, or create the database.";
   } else if (!soon || why.state.empty()) {
-    error.message += " Check the address given with --database, and whether psql can connect with it.";
+    error.message += " Check the URL in --database, and whether psql can connect to it.";
   }
   error.metadata = {{"database", address.place}};
   if (soon) error.retry_after = kLookAgain;

@@ -1,8 +1,7 @@
-// connect.h - from an address to a connection, or to why there is none.
+// connect.h - parses a PostgreSQL URL and connects to it.
 //
-// Of several hosts, and of several addresses of one name, the first that answers as asked is taken; each has the whole
-// timeout. It is heard within a moment that the process is to end. What a server says is understood by its SQLSTATE,
-// never by its words: those may be in any language.
+// Hosts, and the addresses of each name, are tried in order, each with the full timeout. A stop request is noticed
+// promptly. Errors are classified by SQLSTATE, never by their text, which may be in any language.
 #pragma once
 
 #include <expected>
@@ -27,37 +26,35 @@ using PostgresConnection = std::unique_ptr<pg_conn, ClosePostgres>;
 
 struct PostgresAddress {
   address::Pairs keywords;           // libpq's, the password among them
-  address::Pairs settings;           // of the server's session, beside
-  std::string options;               // those that go with the connection: "-c statement_timeout=1h"
-  std::vector<std::string> secrets;  // that no message may hold
-  std::string place;                 // "PostgreSQL orders at db:5432", for people
-  Duration timeout{10'000};          // for each server's first word
+  address::Pairs settings;           // session settings, applied after connecting
+  std::string options;               // startup options: "-c statement_timeout=1h"
+  std::vector<std::string> secrets;  // removed from every message
+  std::string place;                 // "PostgreSQL orders at db:5432", for messages
+  Duration timeout{10'000};          // for connecting to each server
   std::string password_command;      // see TargetOptions
 };
 Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout);
 
 struct NotConnected {
   std::string words;         // libpq's or the server's, on one line, without secrets
-  std::string state;         // the server's SQLSTATE; "": it said nothing
+  std::string state;         // the server's SQLSTATE; "" if it sent none
   bool no_password = false;  // the password command failed, so the server was not contacted
 };
 
 struct PostgresConnected {
   PostgresConnection connection;
-  address::Pairs keywords;  // with which this very server is reached again
+  address::Pairs keywords;  // for reconnecting to this same server
 };
 std::expected<PostgresConnected, NotConnected> connect_postgres(const PostgresAddress& address,
                                                                 const std::stop_token& quit);
 
-// As the Error of a caller: DATABASE_UNREACHABLE, with retry_after where the server may be there in a moment, or
-// DATABASE_REFUSED.
+// DATABASE_UNREACHABLE, with retry_after, if a retry may succeed; otherwise DATABASE_REFUSED.
 Error to_error(const PostgresAddress& address, const NotConnected& why);
 
-// What a server says in libpq's verbose form, "FATAL:  28P01: ...", with the lines that say where in its source taken
-// out: the words, and the last of the states.
+// Parses libpq's verbose form, "FATAL:  28P01: ...", into the message and the last SQLSTATE. Drops source locations.
 NotConnected read_verbose(std::string_view said);
 
-// What libpq wraps over several lines, as one: it goes into lines of logs and of the status.
+// Joins a multi-line libpq message, for logs and status lines.
 std::string one_line(std::string_view words);
 
 }  // namespace syzygy::migration

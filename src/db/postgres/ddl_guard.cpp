@@ -11,9 +11,9 @@ namespace {
 constexpr std::string_view kCommentStart = "Syzygy refuses DDL with a stale token; mode ";
 constexpr std::string_view kRolesStart = ", roles ";
 
-// {schema}, {require} and {roles} are filled in. It takes no lock, so that it never holds up a claim: a transaction
-// with an older snapshot than the claim (REPEATABLE READ) does not see it. Its search path is fixed, for it runs with
-// its owner's rights.
+// {schema}, {require} and {roles} are filled in. The function takes no lock, so it never delays a claim; a transaction
+// whose snapshot predates the claim (REPEATABLE READ) does not see that claim. Its search path is fixed, because it
+// runs with its owner's privileges.
 constexpr std::string_view kFunction = R"sql(create or replace function {schema}.guard() returns event_trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $guard$
 declare
@@ -30,7 +30,7 @@ begin
       raise exception 'Syzygy refuses %: this session presents token % of the application %, and the fence holds %',
           tg_tag, presented, owner, coalesce(held_token, 'no such application')
         using errcode = 'object_not_in_prerequisite_state',
-          hint = 'Another run has claimed this target: stop this one. Who applies: syzygy status.';
+          hint = 'Another run has claimed this target. Stop this one; syzygy status shows the current applier.';
     end if;
     return;
   end if;
@@ -38,12 +38,12 @@ begin
     return;
   end if;
   if reason <> '' then
-    raise log 'Syzygy lets % by % pass without a token, for this reason: %', tg_tag, session_user, reason;
+    raise log 'Syzygy allowed % by % without a token; reason: %', tg_tag, session_user, reason;
     return;
   end if;
   raise exception 'Syzygy refuses %: in this database DDL needs a token, and this session presents none', tg_tag
     using errcode = 'object_not_in_prerequisite_state',
-      hint = 'Use syzygy migrate or syzygy exec; or say why: SET syzygy.reason = ''...''; (the server''s log keeps it).';
+      hint = 'Use syzygy migrate or syzygy exec; or give a reason: SET syzygy.reason = ''...''; (it is written to the server log).';
 end
 $guard$)sql";
 
@@ -57,7 +57,7 @@ std::string filled(std::string text, std::string_view what, std::string_view wit
 std::string trigger_of(const std::string& schema) { return quoted_identifier(schema + "_guard"); }
 
 std::string with_reason(std::string script) {
-  // The guard that stands may require one of whoever replaces it.
+  // An existing guard may require a reason for its own replacement.
   return "set local syzygy.reason = 'syzygy guard';\n" + std::move(script);
 }
 

@@ -1,5 +1,5 @@
-// ddl_guard.h - the SQL of the event trigger that refuses DDL with a stale token (target.h, DdlGuard), and its settings
-// as they are kept in the trigger's comment.
+// ddl_guard.h - the SQL of the event trigger that rejects DDL with a stale token (DdlGuard in types.h). Its settings
+// are stored in the trigger's comment.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace syzygy::migration {
 
-// Makes it anew whatever stood; to be run by a superuser, in one transaction. REQUIRES: the tables of `schema` stand.
+// Replaces any existing guard. A superuser must run it, in one transaction. REQUIRES: the tables in `schema` exist.
 std::string postgres_ddl_guard(const std::string& schema, const DdlGuard& guard);
 std::string postgres_ddl_guard_removal(const std::string& schema);
 

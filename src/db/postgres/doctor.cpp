@@ -19,12 +19,12 @@ class Look {
   std::vector<Finding> at_all(int server_version, bool pooled) {
     const int major = server_version / 10000;
     found("server version", major >= 12,
-          "PostgreSQL " + std::to_string(major) + (major >= 12 ? "" : ": Syzygy is tried with 12 and newer"));
+          "PostgreSQL " + std::to_string(major) + (major >= 12 ? "" : ": Syzygy is tested with 12 and newer"));
     if (pooled) {
       found("pooler", false,
-            "a pooler stands in the way: steps that cannot run in a transaction (CREATE INDEX CONCURRENTLY) are not "
-            "fenced through it, and wrapped tools get no session settings",
-            "give --database the server's own address, not the pooler's");
+            "the connection goes through a pooler: non-transactional steps (CREATE INDEX CONCURRENTLY) run unfenced, "
+            "and wrapped tools get no session settings",
+            "set --database to the server's own address instead of the pooler's");
     } else {
       found("pooler", true, "none: this is a direct connection");
     }
@@ -46,12 +46,12 @@ class Look {
     auto rows = db_.query("select pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')");
     if (!rows) return;
     if ((*rows)[0][0] == "t") {
-      found("writable", false, "this server is a standby: nothing can be written to it",
-            "give --database the primary's address (or target_session_attrs=read-write in the URL)");
+      found("writable", false, "this server is a read-only standby",
+            "set --database to the primary's address (or add target_session_attrs=read-write to the URL)");
     } else if ((*rows)[0][1] == "on") {
       found("writable", true,
-            "sessions of this role or database are read-only by default; migrations write all the same, a tool under "
-            "syzygy exec only if it says so itself");
+            "sessions of this role or database are read-only by default; migrations override that, but a tool under "
+            "syzygy exec must do so itself");
     } else {
       found("writable", true, "transactions may write");
     }
@@ -89,9 +89,9 @@ class Look {
   void at_ours() {
     auto rows = db_.query("select current_user, pg_catalog.current_database()");
     auto ours = db_.find_ours(true);
-    auto missing = missing_on_ours(db_, schema_);
+    auto missing = missing_grants(db_, schema_);
     if (!rows || !ours || !missing) {
-      return found("rights on the fence", false, !rows ? rows.error().words : "they cannot be looked at");
+      return found("rights on the fence", false, !rows ? rows.error().words : "the privileges could not be read");
     }
     const std::string role = "role " + (*rows)[0][0];
     if (ours->schema) {
@@ -117,7 +117,7 @@ class Look {
     const Row& row = rows->front();
     if (row[2].empty()) {
       return found("rights to migrate", false,
-                   "of the schemas in search_path (" + row[4] + ") none exists that role " + row[0] + " may use",
+                   "search_path (" + row[4] + ") has no existing schema that role " + row[0] + " may use",
                    "ALTER ROLE " + row[0] + " IN DATABASE " + row[1] +
                        " SET search_path = public   -- or CREATE SCHEMA, or GRANT USAGE ON SCHEMA");
     }
@@ -127,7 +127,7 @@ class Look {
           may ? "" : "GRANT CREATE ON SCHEMA " + row[2] + " TO " + row[0]);
   }
 
-  // What a role makes is its own: one that ends leaves tables that the next one may not change.
+  // A role owns what it creates, so an expiring role leaves tables that its successor cannot alter.
   void at_role() {
     auto rows = db_.query(
         "select pg_catalog.quote_ident(r.rolname), r.rolvaliduntil::text, coalesce((select pg_catalog.quote_ident("
@@ -137,10 +137,10 @@ class Look {
     if (!rows || rows->empty()) return;
     const Row& row = rows->front();
     found("role", true,
-          "role " + row[0] + " ends at " + row[1] +
-              ", and what it makes is its own. Let every such role act as one owner: " +
-              (row[2].empty() ? "GRANT an owner's role to it, and write ?role=OWNER behind --database"
-                              : "write ?role=" + row[2] + " behind --database"));
+          "role " + row[0] + " expires at " + row[1] +
+              ", and owns the objects that it creates. Use a permanent owner instead: " +
+              (row[2].empty() ? "GRANT the owner role to it, and append ?role=OWNER to the --database URL"
+                              : "append ?role=" + row[2] + " to the --database URL"));
   }
 
   void at_clock() {
@@ -152,7 +152,7 @@ class Look {
     const bool ok = off < kClockMax;
     found("server clock", ok,
           "the server's clock and this machine's differ by " + std::to_string(off.count()) + " ms" +
-              (ok ? "" : ": times in the history are the server's, and will look wrong here"),
+              (ok ? "" : ": the history uses the server's clock, so its times will look wrong here"),
           ok ? "" : "timedatectl status   # here, and on the server");
   }
 
@@ -163,7 +163,7 @@ class Look {
 
 }  // namespace
 
-std::vector<Finding> look_at_postgres(Driver& db, const std::string& schema, int server_version, bool pooled) {
+std::vector<Finding> diagnose_postgres(Driver& db, const std::string& schema, int server_version, bool pooled) {
   return Look(db, schema).at_all(server_version, pooled);
 }
 

@@ -1,4 +1,4 @@
-// doctor.h - what `syzygy doctor` finds in a PostgreSQL database: version, pooler, standby, rights, clock.
+// doctor.h - the checks of `syzygy doctor` for PostgreSQL: version, pooler, standby, privileges and clock.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace syzygy::migration {
 
-// Through a driver that is connected. `schema`: where Syzygy keeps its tables.
-std::vector<Finding> look_at_postgres(Driver& db, const std::string& schema, int server_version, bool pooled);
+// `schema` holds Syzygy's tables. REQUIRES: a connected driver.
+std::vector<Finding> diagnose_postgres(Driver& db, const std::string& schema, int server_version, bool pooled);
 
 }  // namespace syzygy::migration

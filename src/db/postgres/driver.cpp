@@ -21,14 +21,14 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kStandby =
-    "This server is a standby, a copy that follows the primary: nothing can be written to it. Give --database the "
-    "primary's address; or name all of them, and the one that takes writes is found: "
+    "This server is a read-only standby. Set --database to the primary's address, or list all hosts so that the "
+    "primary is selected: "
     "postgresql://user@host1,host2/database?target_session_attrs=read-write";
 
 constexpr const char* kDatabaseQuery =
     "select datname, oid, pg_catalog.pg_is_in_recovery() from pg_catalog.pg_database "
     "where datname = pg_catalog.current_database()";
-// Some hosted servers refuse this one. The ID in the fence row then has to do.
+// Some hosted servers deny this query. The ID in the fence row then identifies the database.
 constexpr const char* kSystemQuery = "select system_identifier from pg_catalog.pg_control_system()";
 
 Identity identity_from(const Rows& database, const Rows* system) {
@@ -46,7 +46,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
  public:
   PostgresDriver(PostgresAddress address, TargetOptions options)
       : PostgresTransactions(std::move(address), std::move(options)), configured_schema_(options_.schema) {
-    // 63 bits of a hash: the same for every client of this application, and for nobody else.
+    // 63 bits of a hash, shared by all clients of this application.
     const std::string hash = sha256_hex("syzygy step lock\n" + options_.schema + "\n" + options_.application);
     step_key_ = std::strtoull(hash.substr(0, 16).c_str(), nullptr, 16) >> 1;
     const std::string prepare_hash = sha256_hex("syzygy prepare\n" + options_.schema);
@@ -98,7 +98,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   [[nodiscard]] std::string why_no_step_lock() const override {
     if (!pooled()) return "";
-    return "a pooler stands between this client and the server, so that a lock of the session cannot be held";
+    return "the connection goes through a pooler, which cannot hold a session lock";
   }
 
   Sql<bool> try_step_lock(StepLock mode) override {
@@ -137,7 +137,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<std::optional<Blocker>> writer() override {
-    // The row's xmax is the transaction that locked it; pg_locks says whose that is.
+    // The row's xmax is the transaction that locked it, and pg_locks maps that to a session.
     auto rows = query(
         "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
         "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
@@ -159,15 +159,15 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Result<Identity> identity() override {
     if (connected() && identity_) return pooled() ? *std::exchange(identity_, std::nullopt) : *identity_;
     const auto database = query(kDatabaseQuery);
-    if (!database) return std::unexpected(to_error(database.error(), *this, "ask for the database's name"));
+    if (!database) return std::unexpected(to_error(database.error(), *this, "read the database name"));
     const auto system = query(kSystemQuery);
     if (!system && system.error().kind == SqlError::Kind::kLost) {
-      return std::unexpected(to_error(system.error(), *this, "ask for the server's identity"));
+      return std::unexpected(to_error(system.error(), *this, "read the server's system identifier"));
     }
     return identity_from(*database, system ? &*system : nullptr);
   }
 
-  // Decides which schema holds our tables: the store of a daemon may live in this database, and have taken the name.
+  // Decides which schema holds Syzygy's tables. A daemon's store in this database may have taken the usual name.
   Sql<Found> find_ours(bool again) override {
     if (!again && found_.has_target && found_.readable) return found_;
     const Query ours = own_tables();
@@ -178,7 +178,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   Sql<bool> lock_for_prepare() override {
-    // Our own tables are made without a token; a guard that requires one asks for a reason then.
+    // Syzygy's tables are created without a token, so a guard in mode `require` needs a reason.
     auto rows = query(
         "select pg_catalog.pg_try_advisory_xact_lock($1::bigint), "
         "pg_catalog.set_config('syzygy.reason', 'the tables that Syzygy keeps', true)",
@@ -187,7 +187,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     return rows->front()[0] == "t";
   }
   Sql<void> create_schema() override {
-    // IF NOT EXISTS would ask for the right to create one even where the owner has made it for us.
+    // IF NOT EXISTS would need the CREATE privilege even if the schema exists.
     auto there = query("select 1 from pg_catalog.pg_namespace where nspname = $1", {options_.schema});
     if (!there) return std::unexpected(there.error());
     if (!there->empty()) return {};
@@ -297,7 +297,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Sql<SessionsLeft> sessions_named(const std::string& name) override {
     SessionsLeft left;
     if (pooled()) {
-      left.why = "a pooler stands in between: its server sessions bear the names of many clients";
+      left.why = "the connection goes through a pooler, whose server sessions are shared by many clients";
       return left;
     }
     auto rows = query(
@@ -331,7 +331,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
 
   std::vector<Finding> diagnose() override {
-    return look_at_postgres(*this, options_.schema, session_->server_version(), pooled());
+    return diagnose_postgres(*this, options_.schema, session_->server_version(), pooled());
   }
 
  private:

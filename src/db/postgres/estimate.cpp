@@ -8,8 +8,8 @@ namespace syzygy::migration {
 namespace {
 
 constexpr Duration kEstimateEvery{500};
-constexpr Duration kEstimateMax{100};        // of one look: the same session watches who waits behind the statement
-constexpr std::int64_t kCopyPagesMin = 128;  // between two looks; less is taken for the application's own writing
+constexpr Duration kEstimateMax{100};        // per check, because the same session watches for blocked queries
+constexpr std::int64_t kCopyPagesMin = 128;  // between two checks; less is attributed to the application
 constexpr double kNearlyDone = 0.99;
 
 // The largest tables that $1 has locked: their names, their pages, those of long values, and what can be seen of the
@@ -47,7 +47,7 @@ std::optional<PostgresEstimate::Guess> PostgresEstimate::look(PostgresSession& s
   if (!next_look_.over()) return guess_;
   const Rows tables = session.one(kTablesAtWork, {pid_}).value_or(Rows{});
   const Deadline enough(kEstimateMax);
-  bool copied = false;  // the growth is put down to the largest
+  bool copied = false;  // growth is attributed to the largest table
   for (const Row& row : tables) {
     const std::int64_t pages = std::atoll(row[1].c_str());
     if (row[3] == "scan") follow_scan(session, row[0], pages);
@@ -55,7 +55,7 @@ std::optional<PostgresEstimate::Guess> PostgresEstimate::look(PostgresSession& s
       follow_copy(session, row[0], pages + std::atoll(row[2].c_str()));
     if (enough.over()) break;
   }
-  // Where looking is dear (a database of very many files), it is rare.
+  // Checks less often if it is expensive, as in a database with very many files.
   next_look_ = Deadline(enough.over() ? 10 * kEstimateEvery : kEstimateEvery);
   return guess_;
 }
@@ -65,7 +65,7 @@ void PostgresEstimate::follow_scan(PostgresSession& session, const std::string& 
   if (!page) return;
   Trace& scan = scans_.try_emplace(table, Trace{*page, *page}).first->second;
   if (std::exchange(scan.last, *page) == *page) return;
-  // The statement's own scan began anywhere, too, and goes round.
+  // The statement's scan also started at an arbitrary page, and wraps around.
   guess("reading " + table, *page - scan.first + (*page < scan.first ? pages : 0), pages);
 }
 

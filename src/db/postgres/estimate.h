@@ -1,10 +1,10 @@
-// estimate.h - how far a statement is of which pg_stat_progress_* tells nothing: a validation, a copy.
+// estimate.h - estimates the progress of a validation or table rewrite, which pg_stat_progress_* does not report.
 //
-// Guessed from another session, by two traces that such work leaves:
-//  - A scan of a large table begins where another one stands (synchronize_seqscans), so the first row that we are given
-//    says which page the statement reads.
-//  - A table that is written anew cannot be read, and its copy cannot be seen; but the database grows by it.
-// Others who scan or write blur both. The answer is for people: nothing is decided by it. No look waits for a lock.
+// Another session derives the estimate from two side effects:
+//  - A scan of a large table starts where a running scan is (synchronize_seqscans), so its first row shows which page
+//    the statement is reading.
+//  - During a rewrite neither the table nor its copy can be read, but the database grows by the size of the copy.
+// Other scans and writes distort both, so the estimate is only displayed. No check waits for a lock.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ class PostgresEstimate {
 
   explicit PostgresEstimate(int pid) : pid_(std::to_string(pid)) {}
 
-  // The newest guess. nullopt: nothing was seen to move, or this role may not look.
+  // The latest estimate. nullopt: no progress was seen, or this role lacks the privileges.
   std::optional<Guess> look(PostgresSession& session);
 
  private:

@@ -44,8 +44,8 @@ std::string_view name_in_pg_locks(LockMode mode) {
   return "AccessExclusiveLock";
 }
 
-// PostgreSQL's table of conflicts: each mode conflicts with all from a certain one on; Share
-// alone lets itself through.
+// PostgreSQL's conflict table: each mode conflicts with all modes from a certain strength on, except that SHARE does
+// not conflict with itself.
 bool conflict(LockMode wanted, LockMode held) {
   switch (wanted) {
     case LockMode::kShareUpdateExclusive:
@@ -179,7 +179,7 @@ void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
     if (row[1] == "0") {
       holder.blocker.session = "the prepared transaction " + printable(row[6], 200) +
                                (row[4].empty() ? "" : " (for " + row[4] + " s)") +
-                               ", which stays until somebody says COMMIT PREPARED or ROLLBACK PREPARED,";
+                               ", which needs COMMIT PREPARED or ROLLBACK PREPARED";
     } else if (autovacuum) {
       holder.blocker =
           postgres_blocker({row[1], "autovacuum", holder.gives_way ? "" : "to prevent wraparound", row[4]});

@@ -1,4 +1,4 @@
-// locks.h - PostgreSQL's table locks: who holds them, as pg_locks has it, and how to take them within a budget.
+// locks.h - PostgreSQL's table locks: their holders according to pg_locks, and how to take them within a budget.
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,7 @@ namespace syzygy::migration {
 
 class PostgresTransactions;
 
-// For people, from a row that begins with pid, application_name, state, seconds since the transaction began.
+// Describes a session, from a row that begins with pid, application_name, state and the transaction's age in seconds.
 Blocker postgres_blocker(const Row& row);
 
 // Modes as pg_locks names them.

@@ -70,8 +70,8 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Meani
   }
   for (const Action& action : meaning.actions) {
     if (action.kind != ActionKind::kReindex || !action.concurrently || action.object.name.empty()) continue;
-    // Those that it builds to take the old ones' places, or has taken them from. Another session that reindexes this
-    // table holds a lock on it all the while.
+    // The replacement indexes, or the replaced ones. Another session that is reindexing this table would hold a lock on
+    // it throughout.
     auto done = drop(db_.query(
         "select i.indexrelid::pg_catalog.regclass::text from pg_catalog.pg_index i "
         "join pg_catalog.pg_class c on c.oid = i.indexrelid where not i.indisvalid and c.relname ~ "
@@ -104,8 +104,8 @@ Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Meaning& meaning
 
 Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const Meaning& meaning) {
   for (const ConcurrentIndex& index : concurrent_indexes(meaning)) {
-    // Of another role's build the server tells no more than its session. But each holds this lock on its table all the
-    // while, and only one can.
+    // For another role's build, the server shows only the session. But every build holds this lock on its table
+    // throughout, and only one session can.
     auto rows = db_.query(
         "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
         "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') from (" +

@@ -16,9 +16,9 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr Duration kTurn{50};              // between two looks at the reasons to stop
+constexpr Duration kTurn{50};              // between two checks for a stop request
 constexpr Duration kCancelEvery{1'000};    // one request is lost when it arrives between two statements
-constexpr Duration kProbeMax{5'000};       // for a new connection's first word
+constexpr Duration kProbeMax{5'000};       // for the first reply on a new connection
 constexpr Duration kTellEveryMax{60'000};  // a job that is silent for longer is killed by some CI systems
 
 std::string trimmed(std::string_view words) {
@@ -26,7 +26,7 @@ std::string trimmed(std::string_view words) {
   return std::string(words);
 }
 
-// Where the server's words point into the statement ("LINE 3: ...").
+// The line of the statement that the server's message points to ("LINE 3: ...").
 std::size_t line_in(std::string_view words) {
   const std::size_t at = words.find("\nLINE ");
   return at == std::string_view::npos ? 0 : std::strtoul(words.data() + at + 6, nullptr, 10);
@@ -41,8 +41,8 @@ std::string field(const PGresult* result, int code) {
   return text == nullptr ? "" : text;
 }
 
-// The server's own words, without its drawing of the place: that is named by file and line.
-std::string said_by(const PGresult* result) {
+// The server's message without its position marker, because errors name the file and line instead.
+std::string server_message(const PGresult* result) {
   const std::string primary = field(result, PG_DIAG_MESSAGE_PRIMARY);
   if (primary.empty()) return PQresultErrorMessage(result);  // libpq's
   std::string words = field(result, PG_DIAG_SEVERITY) + ": " + primary;
@@ -71,8 +71,8 @@ SqlError::Kind kind_of(std::string_view state) {
   return SqlError::Kind::kRefused;
 }
 
-// Asks the server to stop what runs. PQcancel makes a connection of its own and waits for the server's end of it: where
-// that is frozen, for ever. So it gets a thread that nobody waits for.
+// Cancels the running statement. PQcancel opens a connection and waits for the server to close it, for ever if the
+// server is frozen. It therefore runs on a detached thread.
 class Cancellation {
  public:
   void ask(PGconn* connection) {
@@ -89,7 +89,7 @@ class Cancellation {
       done.set_value();
     }).detach();
   }
-  // A request that is on its way must not meet the next statement.
+  // A request in flight must not cancel the next statement.
   ~Cancellation() {
     if (done_.valid()) done_.wait_for(kCancelEvery);
   }
@@ -108,8 +108,8 @@ class Cancellation {
 
 }  // namespace
 
-// Does the server answer anybody? A connection of its own, made without blocking, and closed at the first answer, a
-// refusal included.
+// Checks whether the server answers new connections. Connects without blocking, and closes at the first reply, even an
+// error.
 class PostgresSession::Probe {
  public:
   Probe(const address::Pairs& keywords, Duration max)
@@ -132,7 +132,7 @@ class PostgresSession::Probe {
   }
 
  private:
-  // A refusal of the server's own is an answer; a connection that was not made is none.
+  // An error from the server counts as an answer; a failure to connect does not.
   [[nodiscard]] bool said() const {
     return connection_ != nullptr && !read_verbose(PQerrorMessage(connection_.get())).state.empty();
   }
@@ -145,9 +145,9 @@ class PostgresSession::Probe {
 };
 
 // Decides how long one exchange may continue, and reports on it meanwhile.
-class PostgresSession::Patience {
+class PostgresSession::ExchangeMonitor {
  public:
-  Patience(PostgresSession& session, const LongWait* wait)
+  ExchangeMonitor(PostgresSession& session, const LongWait* wait)
       : session_(session), wait_(wait), tell_at_(session.limits_.tell_after) {}
 
   // Why the session is lost; "" while it is not.
@@ -187,7 +187,7 @@ class PostgresSession::Patience {
  private:
   static std::string seconds(Duration time) { return std::to_string((time.count() + 500) / 1'000) + " s"; }
   static std::string no_answer(Duration silent) {
-    return "the server has not answered for " + seconds(silent) + " (it is frozen, overloaded or cut off)";
+    return "the server has not answered for " + seconds(silent) + " (it may be frozen, overloaded or unreachable)";
   }
   [[nodiscard]] std::string not_confirmed() const {
     return "the server has not confirmed the commit for " + seconds(since(began_)) + "; check its synchronous standbys";
@@ -279,7 +279,7 @@ void PostgresSession::take_notice(const PGresult* notice) {
   } else if (options.on_notice) {
     // libpq would quote a line by its number in the whole message.
     const bool placed = !field(notice, PG_DIAG_STATEMENT_POSITION).empty();
-    options.on_notice(placed ? said_by(notice) : trimmed(PQresultErrorMessage(notice)));
+    options.on_notice(placed ? server_message(notice) : trimmed(PQresultErrorMessage(notice)));
   }
 }
 
@@ -293,7 +293,8 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
     return;
   }
   if (exchange.error) return;  // the first one is the cause
-  exchange.error = {kind_of(state), one_line(address::without(said_by(result), secrets_)), state, line_in(words)};
+  exchange.error = {kind_of(state), one_line(address::without(server_message(result), secrets_)), state,
+                    line_in(words)};
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
   const std::size_t context = exchange.error->words.rfind("CONTEXT: ");
   if (context != std::string::npos) {
@@ -342,7 +343,7 @@ bool PostgresSession::take(Exchange& exchange) {
 
 Sql<void> PostgresSession::receive(Exchange& exchange) {
   PGconn* connection = connection_.get();
-  Patience patience(*this, exchange.wait);
+  ExchangeMonitor patience(*this, exchange.wait);
   for (;;) {
     const int unsent = PQflush(connection);
     if (unsent < 0) return std::unexpected(lost(PQerrorMessage(connection)));
@@ -363,7 +364,7 @@ Sql<void> PostgresSession::receive(Exchange& exchange) {
 }
 
 Sql<void> PostgresSession::exchange(const std::function<int()>& send, Replies& replies, const LongWait* wait) {
-  if (lost_) return std::unexpected(lost("the connection was lost before"));
+  if (lost_) return std::unexpected(lost("the connection was already lost"));
   const auto began = Steady::now();
   if (send() != 1) {
     const std::string words = PQerrorMessage(connection_.get());

@@ -86,7 +86,7 @@ class PostgresSession {
   [[nodiscard]] PostgresAddress beside(PostgresAddress address) const;
 
  private:
-  class Patience;
+  class ExchangeMonitor;
   class Probe;
   struct Exchange;
 

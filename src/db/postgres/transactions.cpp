@@ -23,7 +23,7 @@ constexpr Origin kOfBegin{Origin::Part::kBegin};
 constexpr Origin kOfCommit{Origin::Part::kCommit};
 
 std::unexpected<SqlError> not_connected() {
-  return std::unexpected(SqlError{SqlError::Kind::kLost, "the connection was lost before", "", 0});
+  return std::unexpected(SqlError{SqlError::Kind::kLost, "the connection was already lost", "", 0});
 }
 
 std::string set_config(std::string_view name, std::string_view value, std::string_view local) {
@@ -180,7 +180,7 @@ Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional
     if (!follows && since(began) >= std::min(subject.every, kWatchAfter) + latency()) {
       follows = true;
       if (pooled_ && subject.key == 0) {
-        Beside unseen;
+        StatementStatus unseen;
         unseen.unavailable = "behind a pooler, a statement outside Syzygy's transactions cannot be identified";
         if (options.on_seen) options.on_seen(unseen);
         return Verdict::kUnknown;
@@ -364,7 +364,8 @@ Sql<void> PostgresTransactions::commit() {
 }
 
 // A synchronous COMMIT holds its locks until the disk and the standbys have answered, which would be most of the time
-// that the application waits. Whoever reads the change before the flush is lost with it if the server fails.
+// that the application waits. If the server fails before the flush, the transactions that read the change are lost with
+// it.
 Sql<void> PostgresTransactions::commit_unflushed(const RunOptions& options) {
   queue_.add("set local synchronous_commit = off", kOfCommit);
   if (!queue_options_) queue_options_ = options;

@@ -33,7 +33,7 @@ Sql<void> PostgresVisibility::make_schema(const std::string& schema, const std::
     return std::unexpected(
         SqlError{SqlError::Kind::kRefused,
                  "the schema " + schema +
-                     " does not exist, and createSchemas=false in the project's settings leaves it to you: " + create,
+                     " does not exist, and createSchemas=false is set in the project's settings. Run: " + create,
                  "3F000", 0});
   }
   auto made = db_.script(create);

@@ -18,8 +18,8 @@ namespace {
 constexpr Duration kAnswerMax{5'000};
 constexpr Duration kConnectAgain{5'000};
 
-// Who waits for a lock that $1 holds, or wants: of a table, or of its transaction, for a row. pg_blocking_pids() stops
-// all locking for a moment, so it is asked for our own session only.
+// The sessions that wait for a table or row lock that $1 holds or has requested. pg_blocking_pids() briefly stops all
+// locking, so it is called only for the applier's session.
 constexpr std::string_view kBehind =
     "with l as materialized (select * from pg_catalog.pg_locks where locktype in ('relation', 'transactionid')) "
     "select w.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), '', w.mode, o.mode, w.locktype "
@@ -51,12 +51,12 @@ constexpr std::string_view kRunningPooled =
     "select pid from pg_catalog.pg_locks left join pg_catalog.pg_stat_activity using (pid) where locktype = 'advisory' "
     "and classid = 0 and objid = $1::pg_catalog.oid and objsubid = 1 and coalesce(state, '') not like 'idle%'";
 
-class LookBeside {
+class StatementObserver {
  public:
-  explicit LookBeside(int pid) : pid_(std::to_string(pid)), estimate_(pid) {}
+  explicit StatementObserver(int pid) : pid_(std::to_string(pid)), estimate_(pid) {}
 
-  Sql<Beside> look(PostgresSession& session) {
-    Beside seen;
+  Sql<StatementStatus> look(PostgresSession& session) {
+    StatementStatus seen;
     const auto behind = session.one(kBehind, {pid_});
     if (!behind) return std::unexpected(behind.error());
     const auto now = Steady::now();
@@ -103,7 +103,7 @@ class LookBeside {
  private:
   std::string pid_;
   PostgresEstimate estimate_;
-  std::map<std::string, Steady::time_point> waiting_;  // since when it was seen to wait
+  std::map<std::string, Steady::time_point> waiting_;  // by pid: when the wait was first seen
 };
 
 }  // namespace
@@ -146,21 +146,21 @@ void PostgresWatch::follow(const std::optional<Subject>& subject) {
   changed_.notify_all();
 }
 
-std::optional<Beside> PostgresWatch::take() {
+std::optional<StatementStatus> PostgresWatch::take() {
   const std::lock_guard lock(mutex_);
   return std::exchange(seen_, std::nullopt);
 }
 
 void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& over) {
   std::unique_ptr<PostgresSession> session;
-  std::optional<LookBeside> looks;
-  const auto look = [&](const std::optional<Subject>& subject) -> std::expected<Beside, std::string> {
+  std::optional<StatementObserver> looks;
+  const auto look = [&](const std::optional<Subject>& subject) -> std::expected<StatementStatus, std::string> {
     if (session == nullptr || session->closed()) {
       auto opened = PostgresSession::open(address, {.answer_max = kAnswerMax, .quit_max = Duration{0}, .quit = over});
       if (!opened) return std::unexpected(opened.error().message);
       session = std::move(*opened);
     }
-    Beside seen;
+    StatementStatus seen;
     if (!subject) return seen;
     const auto running = subject->key == 0 ? session->one(kRunningDirectly, {std::to_string(subject->pid)})
                                            : session->one(kRunningPooled, {std::to_string(subject->key)});
@@ -184,7 +184,7 @@ void PostgresWatch::work(const PostgresAddress& address, const std::stop_token& 
     if (!subject) {
       changed_.wait(lock, over, changed);
     } else if (!changed()) {
-      seen_ = seen.value_or(Beside{});
+      seen_ = seen.value_or(StatementStatus{});
       if (!seen) seen_->unavailable = seen.error();
       changed_.wait_for(lock, over, seen ? subject->every : kConnectAgain, changed);
     }

@@ -1,5 +1,5 @@
-// watch.h - a second session that observes a statement of the first: whether it runs, how far it is, whom it waits for,
-// and who waits behind it.
+// watch.h - a second session that observes a statement of the first: whether it is running, its progress, its blocker,
+// and the sessions that it blocks.
 //
 // It has its own thread, which ends with the object whatever the server does, and holds nothing between two checks. It
 // connects at once and stays connected, because a short-lived password may have expired by the time it is needed.
@@ -30,7 +30,7 @@ class PostgresWatch {
   // nullopt: pause.
   void follow(const std::optional<Subject>& subject);
   // What was seen of the current subject since the last call.
-  std::optional<Beside> take();
+  std::optional<StatementStatus> take();
 
  private:
   void work(const PostgresAddress& address, const std::stop_token& over);
@@ -39,12 +39,12 @@ class PostgresWatch {
   std::condition_variable_any changed_;
   std::optional<Subject> subject_;
   std::uint64_t generation_ = 0;  // of `subject_`
-  std::optional<Beside> seen_;
+  std::optional<StatementStatus> seen_;
   std::jthread thread_;  // last, because it uses the members above
 };
 
-// How much of an index build is done, from 0 to 1, by its phase as pg_stat_progress_create_index names it and the share
-// of that phase. nullopt: that phase does not tell.
+// The progress of an index build from 0 to 1, given its phase in pg_stat_progress_create_index and the progress within
+// that phase. nullopt for an unknown phase.
 std::optional<double> share_of_index(std::string_view phase, bool concurrently, double share_of_phase);
 
 }  // namespace syzygy::migration

@@ -1,9 +1,8 @@
-// driver.cpp - SQLite behind driver.h. BEGIN IMMEDIATE is the row lock: there is one writer, and it is us.
+// driver.cpp - SQLite behind driver.h. There is only one writer, so BEGIN IMMEDIATE serves as the row lock.
 //
-// The step lock is a lock (flock) on a file beside the database, FILE-syzygy: the kernel gives it back when its holder
-// dies, and it stands outside of transactions, as VACUUM and PRAGMA need it. The file stays: removing it would let two
-// processes lock two different files of one name. A database file that does not exist is an empty target, and comes to
-// be with the first write.
+// The step lock is an flock on FILE-syzygy, next to the database. The kernel releases it when its holder dies, and it
+// is independent of transactions, as VACUUM and PRAGMA require. The file is never removed, because two processes could
+// then lock different files of the same name. A missing database file is an empty target; the first write creates it.
 #include <fcntl.h>
 #include <sqlite3.h>
 #include <sys/file.h>
@@ -27,12 +26,12 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr Duration kBusyPause{1};                  // between two looks at a file that another one writes to
-constexpr int kCacheBytesMax = 64 << 20;           // of what a transaction has written, before it goes to the file
-constexpr std::uintmax_t kWalBytesMax = 16 << 20;  // that a transaction may leave beside the file
-constexpr Duration kReadersMax{20};                // to wait for them, while nobody can write
+constexpr Duration kBusyPause{1};                  // between two attempts on a busy file
+constexpr int kCacheBytesMax = 64 << 20;           // of dirty pages, before they spill to the file
+constexpr std::uintmax_t kWalBytesMax = 16 << 20;  // a larger WAL is truncated after a commit
+constexpr Duration kReadersMax{20};                // to wait for readers while writers are blocked
 
-// What tells this machine, or container, from others.
+// Identifies this machine or container.
 std::string machine() {
   char host[256] = "";
   ::gethostname(host, sizeof host - 1);
@@ -59,10 +58,10 @@ class LockFile {
   LockFile(const LockFile&) = delete;
   LockFile& operator=(const LockFile&) = delete;
 
-  // False where another holds it. Error: errno.
+  // False if another process holds it. The error is errno.
   std::expected<bool, int> take(const std::string& path, StepLock mode, bool create) {
     const int fd = ::open(path.c_str(), O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0), 0666);
-    // Nobody ever locked it, and whoever begins to now will first look at the fence.
+    // It has never been locked, and a process that locks it now checks the fence first.
     if (fd < 0 && errno == ENOENT && !create) return true;
     if (fd < 0) return std::unexpected(errno);
     if (::flock(fd, (mode == StepLock::kShared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0) {
@@ -114,7 +113,7 @@ class SqliteDriver final : public Driver {
     if (auto opened = open(writes() ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY); !opened) {
       return failure(ErrorCode::kPermissionDenied, "DATABASE_REFUSED",
                      describe() + " cannot be opened: " + opened.error().words +
-                         ". Check the path in --database and the rights on the file.");
+                         ". Check the path in --database and the file's permissions.");
     }
     connected_ = true;
     return {};
@@ -205,7 +204,7 @@ class SqliteDriver final : public Driver {
     return std::unexpected(
         SqlError{SqlError::Kind::kRefused, "no transaction is active", "", 0, Origin{Origin::Part::kStepEnd}});
   }
-  // After an outside step the connection is opened anew; an atomic one can leave temporary things only.
+  // The connection is reopened after a non-transactional step. An atomic one can leave only temporary objects.
   Sql<void> reset_session() override {
     if (db_ == nullptr) return {};
     auto left = query(
@@ -256,7 +255,7 @@ class SqliteDriver final : public Driver {
     return taken(lock_.take(lock_path(), mode, true));
   }
   Sql<void> release_step_lock() override {
-    disconnect();  // and with it every PRAGMA and ATTACH that the step left
+    disconnect();  // also discards the step's PRAGMAs and ATTACHes
     return {};
   }
   Sql<bool> step_lock_free(StepLock mode) override {
@@ -290,7 +289,7 @@ class SqliteDriver final : public Driver {
     found.has_target = found.schema && rows->front()[0] == "1";
     return found;
   }
-  Sql<bool> lock_for_prepare() override { return true; }  // BEGIN IMMEDIATE is it
+  Sql<bool> lock_for_prepare() override { return true; }  // BEGIN IMMEDIATE suffices
   [[nodiscard]] std::string ddl(std::string_view text) const override {
     std::string sql(text);
     const auto fill = [&](std::string_view what, const std::string& with) {
@@ -336,9 +335,11 @@ class SqliteDriver final : public Driver {
   std::string advice(const SqlError& error) override {
     if (error.kind != SqlError::Kind::kReadOnly) return "";
     if (address_.open == address::Sqlite::Open::kReadOnly) {
-      return "The address in --database says mode=ro: write mode=rw, or leave it out.";
+      return "The --database URL has mode=ro. Remove it, or use mode=rw.";
     }
-    return ::access(path_.c_str(), W_OK) == 0 ? "" : "The file can only be read; to change that:\n  chmod u+w " + path_;
+    return ::access(path_.c_str(), W_OK) == 0
+               ? ""
+               : "The file is read-only. To make it writable, run:\n  chmod u+w " + path_;
   }
   std::string advice(const SqlError& error, const Meaning&, bool) override { return advice(error); }
 
@@ -348,7 +349,7 @@ class SqliteDriver final : public Driver {
     Identity identity;
     identity.system = "sqlite";
     identity.database = error ? path_ : canonical.string();
-    // One file may be seen from many machines, so another place is no sign of a copy.
+    // Several machines can share one file, so another place does not imply a copy.
     identity.place = place_of({machine(), identity.database});
     return identity;
   }
@@ -362,28 +363,28 @@ class SqliteDriver final : public Driver {
   [[nodiscard]] std::string lock_path() const { return path_ + "-syzygy"; }
   [[nodiscard]] bool writes() const { return address_.open != address::Sqlite::Open::kReadOnly; }
 
-  // The file is not there. Where the address cannot mean that a new one is to be made, that is an error.
+  // For a missing file: an error, unless the URL can mean that it should be created.
   [[nodiscard]] Result<void> refuse_another_file() const {
     const auto refuse = [&](const std::string& why) {
       return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE", describe() + " does not exist" + why);
     };
     if (address_.open != address::Sqlite::Open::kCreate) {
-      return refuse(", and --database says mode=" + std::string(writes() ? "rw" : "ro") +
-                    ": a new one is made with mode=rwc, or without a mode.");
+      return refuse(", and the --database URL has mode=" + std::string(writes() ? "rw" : "ro") +
+                    ". To create the file, use mode=rwc or no mode.");
     }
     // SQLAlchemy's way to write a path in this directory.
     const std::string here = path_.substr(1);
     std::error_code error;
-    // In / both are one path, at which another process may have made the file just now.
+    // In /, both are the same path, where another process may have just created the file.
     const bool another = std::filesystem::absolute(here, error).lexically_normal() != path_;
     if (address_.three_slashes && another && !here.starts_with('/') && std::filesystem::is_regular_file(here, error)) {
-      return refuse(", but " + printable(here, 200) + " does in this directory. Give --database sqlite:" + here +
-                    " for that one, or sqlite:" + path_ + " for a new one.");
+      return refuse(", but " + printable(here, 200) + " exists in this directory. Pass --database sqlite:" + here +
+                    " to use it, or sqlite:" + path_ + " to create a new file.");
     }
     return {};
   }
 
-  // `of_file`: those that the file keeps; the others are the session's.
+  // `of_file` selects the pragmas that are stored in the file instead of those of the session.
   Sql<void> apply_pragmas(bool of_file) {
     for (const auto& [name, value] : address_.pragmas) {
       if ((name == "journal_mode" || name == "auto_vacuum") != of_file) continue;
@@ -399,8 +400,7 @@ class SqliteDriver final : public Driver {
                  "the lock file " + printable(lock_path(), 200) + ": " + std::strerror(result.error()), "", 0});
   }
 
-  // SQLite's own way of waiting looks ten times a second in the end. Beside a writer that hardly ever rests, it misses
-  // the moments in which the file is free.
+  // SQLite's busy timeout slows to ten attempts a second, and so misses the short gaps of a busy writer.
   void wait_when_busy(sqlite3* db, Duration max) {
     busy_max_ = max;
     sqlite3_busy_handler(
@@ -413,24 +413,24 @@ class SqliteDriver final : public Driver {
         this);
   }
 
-  // Without a WAL nobody reads from the moment on in which a transaction writes to the file, and by itself SQLite
-  // begins with that after 2 MB, in the middle of the migration.
+  // Without a WAL, readers are blocked once a transaction writes to the file. By default SQLite does that after 2 MB,
+  // in the middle of the migration.
   void keep_readers() {
     const auto size = rows_of("pragma page_size", {}, {});
     const int page = size && !size->empty() ? std::atoi((*size)[0][0].c_str()) : 0;
     if (page <= 0) return;
-    // Odd: of a number whose last eight bits are 0 SQLite understands "off".
+    // Made odd, because SQLite reads a number whose low eight bits are 0 as "off".
     static_cast<void>(simple("pragma cache_spill = " + std::to_string(kCacheBytesMax / page | 1)));
   }
 
-  // SQLite uses a WAL again from its beginning, but never makes it smaller while the application has the file open.
+  // SQLite reuses a WAL, but never shrinks it while the application has the file open.
   void shorten_wal() {
     std::error_code error;
     const auto size = std::filesystem::file_size(path_ + "-wal", error);
     if (error || size <= kWalBytesMax) return;
     const Duration before = busy_max_;
     wait_when_busy(db_.get(), kReadersMax);
-    static_cast<void>(simple("pragma wal_checkpoint(passive)"));  // the long part, beside those who write
+    static_cast<void>(simple("pragma wal_checkpoint(passive)"));  // the slow part; does not block writers
     static_cast<void>(simple("pragma wal_checkpoint(truncate)"));
     wait_when_busy(db_.get(), before);
   }
@@ -451,7 +451,7 @@ class SqliteDriver final : public Driver {
     wait_when_busy(db.get(), options_.lock_timeout);
     db_ = std::move(db);
     connected_ = true;
-    // A file that is no database shows itself at the first read.
+    // The first read detects a file that is not a database.
     auto looked = rows_of("pragma schema_version", {}, {});
     if (!looked && looked.error().kind != SqlError::Kind::kLockTimeout) {
       SqlError error = looked.error();
@@ -494,7 +494,7 @@ class SqliteDriver final : public Driver {
         error.kind = SqlError::Kind::kRights;
         break;
       case SQLITE_IOERR:
-        // Whether a COMMIT that met it stands is for a new look to say.
+        // The outcome of a COMMIT is unknown until the file is read again.
         error.kind = SqlError::Kind::kLost;
         disconnect();
         break;
@@ -528,7 +528,7 @@ class SqliteDriver final : public Driver {
         const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(raw, i));
         row.emplace_back(text == nullptr ? "" : text);
       }
-      // A migration's own SELECT may give any number of rows; nobody reads them.
+      // A migration's SELECT may return any number of rows, so they are discarded.
       if (!stop.stop_possible()) rows.push_back(std::move(row));
     }
     if (code != SQLITE_DONE) return std::unexpected(error_of(code, sql));
@@ -541,8 +541,8 @@ class SqliteDriver final : public Driver {
   Database db_;  // null while connected to a file that does not exist
   LockFile lock_;
   bool connected_ = false;
-  bool file_is_set_ = false;  // the pragmas that it keeps
-  Duration busy_max_{0};      // for the one writer that there can be
+  bool file_is_set_ = false;  // the persistent pragmas are applied
+  Duration busy_max_{0};      // the wait for the write lock
 };
 
 std::vector<Finding> SqliteDriver::diagnose() {
@@ -553,15 +553,14 @@ std::vector<Finding> SqliteDriver::diagnose() {
   findings.push_back({"rights to migrate", directory_ok,
                       directory_ok ? "the directory " + directory + " can be written"
                                    : "the directory " + directory +
-                                         " cannot be written, and SQLite needs files beside "
-                                         "the database",
+                                         " cannot be written, and SQLite needs to create files next to the database",
                       directory_ok ? "" : "chmod u+wx " + directory});
   if (db_ == nullptr) {
     findings.push_back({"writable", true, "the file does not exist yet: the first migration creates it", ""});
     return findings;
   }
   const bool read_only = sqlite3_db_readonly(db_.get(), "main") == 1;
-  findings.push_back({"writable", !read_only, read_only ? "the file can only be read" : "the file can be written",
+  findings.push_back({"writable", !read_only, read_only ? "the file is read-only" : "the file can be written",
                       read_only ? "chmod u+w " + path_ : ""});
   return findings;
 }

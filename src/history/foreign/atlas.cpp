@@ -5,7 +5,7 @@ namespace syzygy::migration {
 namespace {
 
 Sql<void> read_atlas(Driver& db, ForeignHistory& history) {
-  // As for Atlas itself, only the last row can be half done, and none that `atlas migrate set` has settled.
+  // As in Atlas, only the last row can be partly applied, and not after `atlas migrate set`.
   const std::string half_done =
       "applied <> total and type <> 1 and (type & 4) = 0 and version = (select max(version) from {table} where version "
       "not like '.%')";

@@ -1,5 +1,5 @@
-// The tools whose table has a row for each applied migration and says no more than its version or name: Diesel,
-// Supabase, sql-migrate and node-pg-migrate.
+// The tools that store only the version or name of each applied migration: Diesel, Supabase, sql-migrate and
+// node-pg-migrate.
 #include <algorithm>
 #include <set>
 
@@ -26,7 +26,7 @@ Sql<void> keep_by_version(Driver& db, const KeptStep& kept) {
 
 bool has_file(const KnownStep& step) { return !step.script.empty(); }
 
-// As the directory calls them (source/sql_migrate.cpp): of several files with one number the first is that number.
+// Builds ids as source/sql_migrate.cpp does: of several files with one number, the first has that number as its id.
 Sql<void> read_files(Driver& db, ForeignHistory& history) {
   auto names = ask_list(db, history.table, "select id from {table}");
   if (!names) return std::unexpected(names.error());
@@ -58,7 +58,7 @@ Sql<void> keep_name(Driver& db, const KeptStep& kept) {
   };
   auto done = write_row(kept.step);
   if (!kept.up) return done;
-  // The tool refuses rows in another order than its files': those that went past a held-back step go behind it.
+  // The tool requires rows in file order, so the steps that ran ahead of a deferred one are reinserted after it.
   std::set<std::string> ahead;
   for (const StepId& id : kept.applied) {
     if (compare_ids(id.value, kept.step.id.value) > 0) ahead.insert(step_key(id));

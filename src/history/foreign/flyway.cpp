@@ -1,4 +1,4 @@
-// Flyway: a row for everything that it ever did, with the checksum of the file; repeatable migrations have no version.
+// Flyway: a row for every operation, with the file's checksum. Repeatable migrations have no version.
 #include <algorithm>
 
 #include "history/foreign/tool.h"
@@ -7,7 +7,7 @@
 namespace syzygy::migration {
 namespace {
 
-// `flyway baseline`, and B files, as Flyway's versions have called them. Each stands for all up to its version.
+// The types of `flyway baseline` and of B files, across Flyway versions. Each covers everything up to its version.
 constexpr std::string_view kBaselines =
     "('BASELINE', 'SQL_BASELINE', 'JDBC_BASELINE', 'SQL_STATE_SCRIPT', 'JDBC_STATE_SCRIPT')";
 
@@ -33,7 +33,7 @@ Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-// Its checksum is a number; refinery's stands behind it.
+// Flyway's checksum is a number, followed by refinery's.
 std::string sum_of(const KnownStep& step) { return step.checksum.substr(0, step.checksum.find(kRefinerySum)); }
 
 bool knows_flyway(const KnownStep& step) {

@@ -1,4 +1,4 @@
-// golang-migrate: one row, the highest version, which stands for everything below it.
+// golang-migrate: one row with the highest version, which implies all lower ones.
 #include "history/foreign.h"
 #include "history/foreign/tool.h"
 
@@ -29,6 +29,6 @@ const ForeignTool kGolangMigrateTable{.name = "golang-migrate",
                                       .only_these = true,
                                       .read = read_golang_migrate,
                                       .keep = keep_golang_migrate,
-                                      .clears_mark = "the tool's own `force`"};
+                                      .clears_mark = "its `force` command"};
 
 }  // namespace syzygy::migration

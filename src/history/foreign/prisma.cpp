@@ -1,4 +1,4 @@
-// Prisma: a row for each try of a migration, under the name of its folder.
+// Prisma: a row for each attempt at a migration, named after its folder.
 #include "base/sha256.h"
 #include "history/foreign/tool.h"
 #include "migration/source/formats.h"
@@ -17,7 +17,7 @@ Sql<void> read_prisma(Driver& db, ForeignHistory& history) {
 
 bool knows_prisma(const KnownStep& step) { return step.checksum.starts_with(kPrismaSum); }
 
-// As a UUID: Prisma only wants it to be another one for each row.
+// Formatted as a UUID. Prisma only requires it to be unique.
 std::string row_id(const KnownStep& step) {
   std::string id = sha256_hex(step.script + step.checksum).substr(0, 32);
   for (const std::size_t at : {8, 13, 18, 23}) id.insert(at, "-");

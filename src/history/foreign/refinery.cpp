@@ -1,5 +1,4 @@
-// refinery: a row for each version, with the sum of its file, and the time as RFC 3339 has it, which refinery insists
-// on.
+// refinery: a row for each version, with the file's checksum. It requires an RFC 3339 timestamp.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// tern: one row, the number of the last migration, 0 for none; it stands for everything below it.
+// tern: one row with the number of the last migration (0 for none), which implies all lower ones.
 #include "history/foreign.h"
 #include "history/foreign/tool.h"
 

@@ -1,8 +1,7 @@
-// tool.h - one other tool's history table: how it is known, read, and written together with ours.
+// tool.h - how one tool's history table is recognised, read and kept in sync.
 //
-// A table is known by its columns, since every tool can be told another name for it. Each tool that syzygy reads has a
-// file of its own here; all stand in the table of tools.cpp. Only read and keep touch the database; they run in the
-// caller's transaction.
+// A table is recognised by its columns, because every tool lets users rename it. Each tool that Syzygy reads is defined
+// in a file here and listed in tools.cpp. Only `read` and `keep` touch the database, in the caller's transaction.
 #pragma once
 
 #include <string>
@@ -27,19 +26,19 @@ struct KeptStep {
 
 struct ForeignTool {
   std::string_view name;     // as messages and the fence row spell it
-  std::string_view columns;  // between blanks; the first one is the rarest
+  std::string_view columns;  // separated by spaces, the rarest first
   bool only_these = false;   // and it has no others
-  // What the columns leave open: their types, or the table's name where others have such columns, too.
+  // Checks the column types or the table name, if the column names are ambiguous.
   bool (*fits)(const Driver::ForeignTable& table) = nullptr;
-  std::string_view beside = {};  // a table that the tool always makes with it
-  // Fills in what the table says. nullptr: only that it is there is known.
+  std::string_view beside = {};  // a table that the tool always creates with it
+  // Reads the table. nullptr: it can only be detected.
   Sql<void> (*read)(Driver& db, ForeignHistory& history) = nullptr;
-  // Where the table cannot say it, it stays as it is. nullptr: it is not kept.
+  // Leaves the table unchanged if it cannot represent the step. nullptr: it is never kept.
   Sql<void> (*keep)(Driver& db, const KeptStep& kept) = nullptr;
-  // Can it be kept together with a step of this directory? nullptr: with any.
+  // Whether the table can record this step. nullptr: any step.
   bool (*knows)(const KnownStep& step) = nullptr;
-  std::string_view clears_mark = "the tool's own means";  // of a migration that was left half-way
-  bool runs_sql_files = true;                             // so that the directory may be the one that it has applied
+  std::string_view clears_mark = "that tool";  // how to clear the dirty state
+  bool runs_sql_files = true;                  // so it may have applied this directory
 };
 
 extern const ForeignTool kGolangMigrateTable;  // golang_migrate.cpp
@@ -56,11 +55,11 @@ extern const ForeignTool kNodePgMigrateTable;
 extern const ForeignTool kTernTable;      // tern.cpp
 extern const ForeignTool kRefineryTable;  // refinery.cpp
 
-// In the order in which they are asked.
+// In matching order.
 const std::vector<const ForeignTool*>& foreign_tools();
 // nullptr: no such tool.
 const ForeignTool* foreign_tool(std::string_view name);
-// Of which tool is that table, by its columns? nullptr: of none.
+// The tool whose columns the table has, or nullptr.
 Sql<const ForeignTool*> tool_of(Driver& db, const Driver::ForeignTable& table);
 
 std::vector<std::string> words_of(std::string_view text);
@@ -75,7 +74,7 @@ std::vector<std::string> first_column(const Rows& rows);
 Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql);
 // Deferred. Does nothing if the table has been dropped.
 Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params = {});
-// The versions are what it gives, and `half_way` (empty: no such thing) gives those that were left half-way.
+// `applied` selects the versions. `half_way`, if given, selects the partly applied ones.
 Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way = {});
 
 }  // namespace syzygy::migration

@@ -6,14 +6,14 @@
 namespace syzygy::migration {
 namespace {
 
-// Others may have such columns, too: only a table whose name says so is a history.
+// Application tables can have these columns too, so the name must suggest a history.
 bool says_migration(const Driver::ForeignTable& table) {
   std::string name = table.name;
   std::ranges::transform(name, name.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
   return name.contains("migrat");
 }
 
-// Of these only the presence is known. The first ones run SQL files; the others programs, or files of their own.
+// These can only be detected. The first ones run SQL files; the others run programs or their own formats.
 constexpr ForeignTool kLiquibase{.name = "Liquibase", .columns = "orderexecuted id author filename"};
 constexpr ForeignTool kMyBatis{
     .name = "MyBatis Migrations", .columns = "applied_at id description", .only_these = true};
