@@ -1,7 +1,7 @@
 // database_errors.h - the messages of PostgreSQL and SQLite that may be shown outside the applier's own output.
 //
-// Each is a template (phrase.h) that must match a whole primary message. When adding one, use {*} from the first part
-// that can be a value on: rows can contain any text, including the rest of the template.
+// Each is a template (phrase.h) that must match a whole primary message. In a new one, put {*} at the first part that
+// can be a value: a row can contain any text, including the rest of the template.
 #pragma once
 
 #include <span>

@@ -13,8 +13,22 @@ constexpr std::string_view kErrorOmitted =
     "the error text is omitted because it may contain row data; see the applier's output or the database's log";
 constexpr std::string_view kDetailsOmitted = "For the full error, see the applier's output or the database's log.";
 
-// Whole messages that a client writes itself.
+// Whole messages that a client writes itself. In each list, keep the wording of released clients.
 constexpr std::string_view kClientMessages[] = {
+    "{word} succeeded",
+    "{word} exited with code {n}",
+    "{type}: the command was stopped, but the end of its database sessions cannot be verified",
+    "{type}: the command was stopped, but the end of its database sessions cannot be verified without --database",
+    "step {word} is no longer pending in this database, and was not run",
+    "the pending migrations differ from the round's remaining steps; nothing was run",
+    "step {word} may be partly applied: it runs outside a transaction, and its connection was lost",
+    "{word} runs outside a transaction, and its connection was lost: it may be partly applied",
+    "the connection was lost {n} times during step {word}, and the step was rolled back each time {*}",
+    "blocked while claiming the fence",
+    "stopped while claiming the fence",
+    "could not recompute the plan: {*}",
+    "PostgreSQL {word} at {word} rejected the connection: {*}",
+    // Released clients; current ones still use some of these
     "{word} ended well",
     "{word} ended with code {n}",
     "the command {word} was not found; nothing was run",
@@ -58,6 +72,14 @@ constexpr std::string_view kFileLocations[] = {
 
 // What the CLI writes in place of the database's error.
 constexpr std::string_view kClientErrors[] = {
+    "timed out after {time} (--lock-patience) waiting for a lock on {word}, held by session {n} {()}",
+    "timed out after {time} (--lock-patience) waiting for a lock on {word}, held by {*}",
+    "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock",
+    "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock {()}",
+    "every attempt was cancelled because it blocked other sessions for longer than --yield-after {*}",
+    "transaction control is not allowed in a transactional migration; {*}",
+    "the migration ended its own transaction, or ran CLOSE ALL",
+    // Released clients; current ones still use some of these
     "no lock on {word} within {time} (--lock-patience): session {n} {()} holds one",
     "no lock on {word} within {time} (--lock-patience): {*}",
     "it waited for a lock, and others waited behind it for longer than --lock-timeout",
@@ -70,9 +92,13 @@ constexpr std::string_view kClientErrors[] = {
     "another run holds it",
 };
 
-// How later lines begin that say what a failed step left behind. They have no placeholders, because a row can imitate
-// any later line.
+// The beginnings of the later lines that say what a failed step left behind. They have no placeholders, because a row
+// can imitate any later line.
 constexpr std::string_view kStepStates[] = {
+    "The migration was rolled back",
+    "The migration is partly applied",
+    "The statement committed an unknown part of its work",
+    // Released clients
     "Nothing of this step is left in the database",
     "What ran of this step before stays in the database",
     "This statement commits as it goes. A part of it stays in the database",

@@ -12,10 +12,23 @@ namespace {
 
 constexpr std::string_view kNoteOmitted = "(see the applier's output)";
 
-// A client composes its notes of these. The first match counts. A notice from the database begins with its severity, in
-// the server's language, and so matches none.
+// The parts of a client's note, in current and released wording; never remove the latter. The first match counts. A
+// notice from the database begins with its severity, in the server's language, and so matches none.
 constexpr std::string_view kNotePhrases[] = {
     // Lock waits
+    "timed out after {n} ms waiting for a lock",
+    "waiting for a lock on {text}, held by ",
+    "no queries are blocked",
+    "rolled back after a deadlock",
+    "yielded to the sessions that it blocked",
+    "waiting for another process to finish migrating",
+    "waiting for another session to finish building this index",
+    "the previous run (token {n}) was unfenced and may still be running; waiting {time} (--attest-stopped skips this)",
+    "blocking 1 session for {time}",
+    "blocking {n} sessions for {time}",
+    "terminated",
+    "already ended",
+    "could not terminate the session: {*}",
     "a lock was not given within {n} ms",
     "a deadlock with another session was broken here",
     "the transaction conflicted with a concurrent one",
@@ -43,6 +56,7 @@ constexpr std::string_view kNotePhrases[] = {
     "session {n} {()}",
     "the old applier",
     "a break-glass run",
+    "an unidentified session",
     "a session that cannot be seen",
     "another process",
     "a prepared transaction",
@@ -50,6 +64,13 @@ constexpr std::string_view kNotePhrases[] = {
     "a process that holds the lock on {word}",
     "a process that is writing to {word}",
     // Progress
+    "running {word}",
+    "still running after {time}",
+    "resuming at statement {n} of {n}; an earlier run applied the preceding ones",
+    "resuming at page {n} of {n}",
+    "completing a statement that an earlier run left unfinished",
+    "dropped the INVALID index {text} left by an earlier build; rebuilding it",
+    "PostgreSQL {word} at {word} has not answered for {time} and accepts no new connections {*}",
     "statement {n} of {n}",
     "runs {word}",
     "filling {word}",
@@ -75,13 +96,23 @@ constexpr std::string_view kNotePhrases[] = {
 
 // Only after one of those.
 constexpr std::string_view kNoteConnectives[] = {
-    " holds one", " holds a lock", ", and {n} more do", " and others", " in {n} ms", ": ", "; ", ", ",
+    ", held by ",
+    " and {n} more",
+    " holds one",
+    " holds a lock",
+    ", and {n} more do",
+    " and others",
+    " in {n} ms",
+    ": ",
+    "; ",
+    ", ",
 };
 
 // What a client appends to a statement.
 constexpr std::string_view kAfterStatement[] = {
-    "; attempt {n} ",  "; giving up in {time}",       "; {n} % done",
-    "; it waits for ", "; 1 session waits behind it", "; {n} sessions wait behind it",
+    "; attempt {n} ",         "; giving up in {time}",         "; {n} % done",
+    "; it waits for ",        "; 1 session waits behind it",   "; blocked by session {n} (",
+    "; blocking {n} session", "; {n} sessions wait behind it",
 };
 
 constexpr std::string_view kStatementVerbs[] = {
