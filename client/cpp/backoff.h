@@ -1,4 +1,4 @@
-// backoff.h - how long to pause before the next try: doubling, jittered, bounded. Pure but for the number it is given.
+// backoff.h - retry delays: exponential, jittered and bounded. The caller supplies the randomness.
 #pragma once
 
 #include <algorithm>
@@ -12,8 +12,8 @@ class Backoff {
  public:
   Backoff(Duration first, Duration max) : first_(first), max_(max), next_(first) {}
 
-  // `chance` is uniform in [0, 1): half of the pause is fixed, half is drawn, so that clients that lost the same daemon
-  // do not return in step. `wanted` is what the daemon asked for; it is a floor.
+  // `chance` is uniform in [0, 1). Half of the delay is random, so that clients that lost the same daemon do not retry
+  // together. `wanted`, the delay that the daemon asked for, is a minimum.
   Duration pause(double chance, std::optional<Duration> wanted = std::nullopt) {
     const auto half = next_ / 2;
     const auto drawn = half + Duration(static_cast<Duration::rep>(static_cast<double>(next_.count()) / 2 * chance));

@@ -1,7 +1,7 @@
 // boot_clock.h - the clock by which a client counts leases and its own deadlines: CLOCK_BOOTTIME, in milliseconds.
 //
-// It never steps back and goes on while the machine is suspended: a laptop or a paused VM that wakes up must see that
-// its lease is over. BootTime::max() stands for "never". Waits against it are those of Waker (waker.h).
+// It is monotonic and advances during suspend, so a laptop or VM that resumes sees that its lease has expired.
+// BootTime::max() means "never". Use Waker (waker.h) to wait on it.
 #pragma once
 
 #include <chrono>
@@ -21,7 +21,7 @@ struct BootClock {
 
 using BootTime = BootClock::time_point;
 
-// `at` and `d` later; "never" where that is past the clock's end.
+// `at` + `d`, saturating at "never".
 inline BootTime plus(BootTime at, std::chrono::milliseconds d) {
   return BootTime::max() - at < d ? BootTime::max() : at + d;
 }

@@ -16,8 +16,7 @@ namespace syzygy {
 
 namespace {
 
-// An attempt that was not answered is given more time when it is repeated: a slow daemon must not be asked for ever
-// by attempts that are each too short.
+// Each unanswered attempt gets a longer timeout, so that a slow daemon can eventually answer.
 constexpr int kPatienceMax = 6;
 
 int stop_fd(const Bound& bound) { return bound.stop != nullptr ? bound.stop->fd() : -1; }
@@ -31,7 +30,7 @@ bool rest(Duration pause, BootTime until, const Bound& bound) {
   return !wants_stop(bound) && BootClock::now() < until;
 }
 
-// Counts the tries of one call: the endpoints are tried one after another without a pause, then there is one.
+// Paces the attempts of one call: every endpoint in turn without a pause, then a backoff.
 class Tries {
  public:
   explicit Tries(const ClientOptions& options)
@@ -57,13 +56,13 @@ class Tries {
   int patience_ = 1;
 };
 
-// One operation of a stream. Its owner waits for done() before it goes.
+// One operation of a stream. Its owner must wait for done() before destroying it.
 class Signal final : public Completion {
  public:
   explicit Signal(std::shared_ptr<Waker> waker) : waker_(std::move(waker)) {}
 
   void complete(bool ok) override {
-    const auto waker = waker_;  // the owner may go as soon as it sees the state
+    const auto waker = waker_;  // the owner may destroy this as soon as it sees the state
     state_.store(ok ? kOk : kFailed, std::memory_order_release);
     waker->wake();
   }
@@ -129,7 +128,7 @@ Result<Response> Client::Impl::call(const Request& request, const Bound& bound, 
     const BootTime deadline = std::min(give_up, plus(now, tries.attempt_timeout() + extra));
     auto flight = start_flight<Response>(link, request, deadline, waker);
     while (!flight->done()) {
-      // gRPC ends every attempt by its deadline; the bound here is only a moment to look for a stop.
+      // gRPC ends every attempt by its deadline, so only a stop request needs watching here.
       waker->wait(BootTime::max(), flight->done() ? -1 : stop_fd(bound));
       if (wants_stop(bound) && !flight->done()) {
         flight->cancel();
@@ -167,9 +166,9 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
   const auto reader = start(*line, &context, link.queue(), started.tag());
 
   bool first = true;
-  bool open = false;    // the daemon has taken it: there may be nothing to say for hours
-  bool enough = false;  // by the caller's word
-  bool late = false;    // nothing came in time, a stop, or the bound is over
+  bool open = false;    // the daemon has accepted the stream, which may stay silent for hours
+  bool enough = false;  // the caller has ended it
+  bool late = false;    // timed out, or stopped
   for (Signal* pending = &started; true;) {
     if (!pending->done()) {
       const BootTime until = first && !open ? std::min(first_by, bound.until) : bound.until;
@@ -219,7 +218,7 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
                       : status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the daemon ended the stream")
                                     : status,
                       link.endpoint_text(*line));
-  // A watch that was ended on purpose, here, says nothing about the endpoint.
+  // A watch that this client ended says nothing about the endpoint.
   const bool on_purpose = wants_stop(bound) || BootClock::now() >= bound.until;
   if (why.passing && !on_purpose) link.lost(*line, why, BootClock::now() - began);
   if (!why.passing) link.answered(*line);
@@ -258,7 +257,7 @@ Result<void> Client::Impl::watch(Start start, const OnResponse<Response>& on_res
       return std::unexpected(link.unreachable(now - began));
     }
     if (now >= bound.until) {
-      return failure(ErrorCode::kDeadlineExceeded, "WATCH_OVER", "The time given to watch is over.");
+      return failure(ErrorCode::kDeadlineExceeded, "WATCH_OVER", "The watch has reached its deadline.");
     }
     auto ended = stream<Response>(start, on_response, plus(now, tries.attempt_timeout()), bound, on_first, on_open);
     if (ended) return {};
@@ -267,7 +266,7 @@ Result<void> Client::Impl::watch(Start start, const OnResponse<Response>& on_res
     if (why.error.code == ErrorCode::kUnauthenticated && !std::exchange(refreshed, true) && link.refresh_token())
       continue;
     if (!why.passing) return std::unexpected(std::move(why.error));
-    // One stream that ended is no news if the next one delivers at once: a daemon that restarts, a failover.
+    // A single lost stream is not reported if the next delivers at once, as after a restart or failover.
     if (++failures > 1 || !in_contact) {
       in_contact = false;
       if (!std::exchange(told_lost, true) && on_contact) on_contact(&why.error);
@@ -282,16 +281,17 @@ Client::~Client() = default;
 Result<std::shared_ptr<Client>> Client::open(ClientOptions options) {
   if (options.endpoints.empty()) {
     return failure(ErrorCode::kInvalidArgument, "ENDPOINT_INVALID",
-                   "No daemon address was given. Give --daemon host:port, for example 127.0.0.1:7411.");
+                   "No daemon address was given. Pass --daemon host:port, for example 127.0.0.1:7411.");
   }
   std::string token;
   if (!options.token_file.empty()) {
     const auto away = std::ranges::find_if(options.endpoints, [](const Endpoint& e) { return !e.loopback(); });
     if (!options.tls && !options.insecure_token && away != options.endpoints.end()) {
-      return failure(ErrorCode::kInvalidArgument, "TOKEN_OVER_PLAINTEXT",
-                     "The bearer token would go to " + away->text() +
-                         " unencrypted, for anybody on the way to read. Use TLS, or allow it explicitly.",
-                     {{"endpoint", away->text()}});
+      return failure(
+          ErrorCode::kInvalidArgument, "TOKEN_OVER_PLAINTEXT",
+          "The bearer token would be sent to " + away->text() +
+              " unencrypted. Use TLS (--tls or --ca-file), or pass --insecure-token if the network is trusted.",
+          {{"endpoint", away->text()}});
     }
     auto read = read_token(options.token_file);
     if (!read) return std::unexpected(std::move(read.error()));
@@ -299,7 +299,7 @@ Result<std::shared_ptr<Client>> Client::open(ClientOptions options) {
   }
   if (options.cert_file.empty() != options.key_file.empty() || (!options.tls && !options.cert_file.empty())) {
     return failure(ErrorCode::kInvalidArgument, "CERT_FILE",
-                   "A certificate of our own takes three: --cert-file, --key-file, and TLS (--ca-file or --tls).");
+                   "A client certificate needs --cert-file, --key-file and TLS (--ca-file or --tls).");
   }
   auto tls = read_tls(options);
   if (!tls) return std::unexpected(std::move(tls.error()));
@@ -378,7 +378,7 @@ Result<void> Client::watch_target(v1::WatchTargetRequest from,
   const auto on_response = [&](const v1::WatchTargetResponse& response) {
     const v1::Target& target = response.target();
     const bool same_epoch = delivered && target.epoch() == from.epoch();
-    if (same_epoch && target.revision() <= from.revision() && !response.gap()) return true;  // told already
+    if (same_epoch && target.revision() <= from.revision() && !response.gap()) return true;  // already delivered
     v1::WatchTargetResponse news = response;
     if (same_epoch) {
       auto& events = *news.mutable_events();

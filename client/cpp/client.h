@@ -1,14 +1,12 @@
-// client.h - one process's connection to whichever daemon answers, and the API's calls as plain functions.
+// client.h - a process's connection to any of the daemons, with the API's calls as blocking functions.
 //
-// A call blocks its thread until it has an answer, its bound is over, or a stop is requested. It is repeated over
-// reconnects, and over endpoints, with jittered exponential backoff, always with the same bytes: every call of the API
-// is idempotent, by its request id or by nature. Errors of the daemon come back as they are (reason and metadata of its
-// ErrorInfo, retry_after of its RetryInfo) and are not repeated, save UNAVAILABLE. All members may be called by any
-// thread at any time. One per process: streams are cheaper than connections.
+// A call blocks until it is answered, its bound has passed, or a stop is requested. It is retried across reconnects and
+// endpoints with jittered exponential backoff, always with the same bytes: every call is idempotent, by its request id
+// or by nature. The daemon's errors are returned unchanged (reason and metadata from ErrorInfo, retry_after from
+// RetryInfo), and only UNAVAILABLE is retried. Thread-safe. Use one per process: streams are cheaper than connections.
 //
-// Errors of the client itself: kUnavailable DAEMON_UNREACHABLE (names every endpoint tried, and why each failed),
-// kCancelled STOPPED, kUnavailable TLS_MISMATCH / TLS_REFUSED / NOT_SYZYGY (would not heal by waiting, so said at
-// once).
+// The client's own errors: kUnavailable DAEMON_UNREACHABLE (names each endpoint and why it failed), kCancelled STOPPED,
+// and TLS_MISMATCH, TLS_REFUSED and NOT_SYZYGY, which are returned at once because waiting cannot fix them.
 #pragma once
 
 #include <functional>
@@ -34,10 +32,10 @@ struct ClientOptions {
   std::vector<Endpoint> endpoints;
   bool tls = false;
   std::string ca_file;               // PEM; empty: the system's certificates
-  std::string cert_file;             // PEM: a certificate of our own, that says who we are; with key_file
+  std::string cert_file;             // PEM: the client certificate; needs key_file
   std::string key_file;              // PEM, not encrypted
   std::string server_name;           // that the certificate must carry; empty: the endpoint's host
-  std::string token_file;            // empty: no bearer token. Read again when the daemon says UNAUTHENTICATED
+  std::string token_file;            // empty: no bearer token. Reread after UNAUTHENTICATED
   bool insecure_token = false;       // sends the token without TLS to other machines, too
   Duration connect_timeout{30'000};  // until the first answer of any daemon; afterwards only a call's own bound counts
   Duration attempt_timeout{5'000};   // one attempt at one endpoint
@@ -47,7 +45,7 @@ struct ClientOptions {
   bool connect_at_once = false;  // open() begins to connect to the first endpoint, on a thread of its own
 };
 
-// How long a call may take, and who may end it early.
+// A call's deadline, and the stop source that can end it early.
 struct Bound {
   BootTime until = BootTime::max();
   const StopSource* stop = nullptr;
@@ -55,7 +53,7 @@ struct Bound {
 
 // 128 random bits as 32 hexadecimal digits.
 IncarnationId random_incarnation();
-// For a call of its own, outside a session: a fresh incarnation's first request.
+// The first request id of a new incarnation, for a call outside a session.
 v1::RequestId fresh_request();
 
 class Client {
@@ -76,7 +74,7 @@ class Client {
   Result<v1::SeverResponse> sever(const v1::SeverRequest& request, const Bound& bound);
   Result<v1::ResolveResponse> resolve(const v1::ResolveRequest& request, const Bound& bound);
   Result<v1::SetTargetResponse> set_target(const v1::SetTargetRequest& request, const Bound& bound);
-  // With `wait` the call blocks that long at the daemon; the attempt's own timeout comes on top.
+  // With `wait`, the daemon holds the call for that long, in addition to the attempt's timeout.
   Result<v1::GetTargetResponse> get_target(const v1::GetTargetRequest& request, const Bound& bound);
   Result<v1::ListTargetsResponse> list_targets(const v1::ListTargetsRequest& request, const Bound& bound);
   Result<v1::ListEventsResponse> list_events(const v1::ListEventsRequest& request, const Bound& bound);
@@ -93,10 +91,10 @@ class Client {
   Result<v1::BarrierResponse> sever_barrier(const v1::SeverBarrierRequest& request, const Bound& bound);
   Result<v1::ListBarriersResponse> list_barriers(const v1::ListBarriersRequest& request, const Bound& bound);
 
-  // Streams: the callbacks run on the calling thread, one at a time. After a lost connection the watch goes on from the
-  // last (epoch, revision) delivered; what comes twice is dropped. `on_change` returns false to end the watch (the call
-  // then returns a value). `on_contact`, if set, hears nullptr when the stream delivers (again), and why when it was
-  // lost. Ends with an error: a definite one of the daemon, the bound is over (kDeadlineExceeded WATCH_OVER), STOPPED.
+  // Streams. The callbacks run on the calling thread, one at a time. After a lost connection the watch resumes from the
+  // last delivered (epoch, revision) and drops duplicates. `on_change` returns false to end the watch successfully.
+  // `on_contact`, if set, receives nullptr when contact is established or regained, and the error when it is lost.
+  // Errors: a permanent one from the daemon, kDeadlineExceeded WATCH_OVER, or STOPPED.
   using OnContact = std::function<void(const Error*)>;
   Result<void> watch_target(v1::WatchTargetRequest from,
                             const std::function<bool(const v1::WatchTargetResponse&)>& on_change, const Bound& bound,
@@ -116,7 +114,7 @@ class Client {
   std::unique_ptr<Impl> impl_;
 };
 
-// True where repeating the call later can help: nothing answered, or the daemon said UNAVAILABLE.
+// True if a later retry can succeed: no daemon answered, or one returned UNAVAILABLE.
 bool may_heal(const Error& error);
 
 }  // namespace syzygy

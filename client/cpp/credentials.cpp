@@ -22,7 +22,7 @@ std::unexpected<Error> bad_file(const char* reason, const char* what, const std:
   return failure(ErrorCode::kInvalidArgument, reason, std::string(what) + " " + file + ": " + why, {{"file", file}});
 }
 
-// At most `bytes_max` + 1 bytes: one more tells that there was more. The error is in words.
+// Reads up to `bytes_max` + 1 bytes, so that the caller can detect an oversized file. The error is a message.
 std::expected<std::string, std::string> read_file(const std::string& file, std::size_t bytes_max) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> in(std::fopen(file.c_str(), "re"), &std::fclose);
   if (!in) return std::unexpected("cannot be opened: " + std::generic_category().message(errno));
@@ -54,19 +54,18 @@ Result<std::string> read_token(const std::string& file) {
   constexpr std::size_t kMax = 8'192;
   const auto bad = [&](const std::string& why) { return bad_file("TOKEN_FILE", "The token file", file, why); };
   auto read = read_file(file, kMax);
-  if (!read) return bad(read.error() + ". Give the file with the bearer token of the daemon.");
+  if (!read) return bad(read.error() + ". Set --token-file to the file that contains the bearer token.");
   if (read->size() > kMax) return bad("is larger than 8 KiB: it is not a bearer token.");
   const auto text = as_written(*read);
   if (!text) return bad(text.error() + ".");
-  // The daemon's own file has two lines while one token replaces the other: each of them will do.
+  // During a rotation the daemon's own file has two lines, and either token works.
   std::string token(only_line(*text));
   if (const auto end = token.find('\n'); end != std::string::npos && token.find('\n', end + 1) == std::string::npos) {
     token.resize(token.find_last_not_of(" \r\n", end) + 1);
   }
   if (token.empty()) return bad("is empty. It must hold the bearer token, on one line.");
   if (!std::ranges::all_of(token, [](char c) { return c > 0x20 && c < 0x7f; })) {
-    return bad(
-        "holds blanks, line breaks or bytes that are not ASCII inside. It must hold the bearer token, on one line.");
+    return bad("contains spaces, line breaks or non-ASCII bytes. It must hold the bearer token, on one line.");
   }
   return token;
 }

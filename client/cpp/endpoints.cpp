@@ -20,8 +20,8 @@ std::string_view trim(std::string_view text) {
 std::unexpected<Error> invalid(std::string_view endpoint, std::string_view why) {
   const std::string shown = printable(endpoint, 80);
   return failure(ErrorCode::kInvalidArgument, "ENDPOINT_INVALID",
-                 "\"" + shown + "\" is no daemon address: " + std::string(why) +
-                     ". Give host:port, for example 127.0.0.1:7411 or [::1]:7411; several separated by commas.",
+                 "\"" + shown + "\" is not a valid daemon address: " + std::string(why) +
+                     ". Use host:port, for example 127.0.0.1:7411 or [::1]:7411, and separate several with commas.",
                  {{"endpoint", shown}});
 }
 
@@ -37,8 +37,7 @@ Result<Endpoint> parse_one(std::string_view text) {
   if (text.empty()) return invalid(text, "it is empty");
   if (const auto scheme = text.find("://"); scheme != std::string_view::npos) {
     // An address with a password in it must not be repeated in the message.
-    return invalid(text.substr(0, scheme + 3),
-                   "it is a URL; the gRPC address has no scheme (TLS is a flag of its own)");
+    return invalid(text.substr(0, scheme + 3), "it is a URL; the gRPC address has no scheme (use --tls for TLS)");
   }
   if (text.find('@') != std::string_view::npos) return invalid("...@...", "it has a user name in it");
 
@@ -58,14 +57,14 @@ Result<Endpoint> parse_one(std::string_view text) {
     if (host.find(':') == std::string_view::npos) return invalid(text, "brackets are for IPv6 addresses");
     if (!std::ranges::all_of(host, is_address_byte)) return invalid(text, "it is not an IPv6 address");
   } else {
-    if (std::ranges::count(text, ':') > 1) return invalid(text, "an IPv6 address stands in brackets");
+    if (std::ranges::count(text, ':') > 1) return invalid(text, "an IPv6 address must be in brackets");
     if (const auto colon = text.find(':'); colon != std::string_view::npos) {
       host = text.substr(0, colon);
       port = text.substr(colon + 1);
       has_port = true;
     }
     if (host.empty()) return invalid(text, "it has no host");
-    if (host.size() > 253 || !std::ranges::all_of(host, is_host_byte)) return invalid(text, "its host is not a name");
+    if (host.size() > 253 || !std::ranges::all_of(host, is_host_byte)) return invalid(text, "its host name is invalid");
   }
 
   Endpoint endpoint{std::string(host), kGrpcPortDefault};

@@ -1,4 +1,4 @@
-// endpoints.h - where daemons are: "127.0.0.1:7411,[2001:db8::1]:7411,syzygy.example" as values.
+// endpoints.h - parses daemon addresses, such as "127.0.0.1:7411,[2001:db8::1]:7411,syzygy.example".
 //
 // Pure. Errors: kInvalidArgument, reason ENDPOINT_INVALID, metadata "endpoint"; the message says what was expected.
 #pragma once
@@ -21,14 +21,14 @@ struct Endpoint {
   std::uint16_t port = kGrpcPortDefault;
 
   [[nodiscard]] std::string text() const;  // "host:port", with brackets around an IPv6 address
-  // 127.0.0.0/8, ::1 or "localhost": what stays on this machine.
+  // True for 127.0.0.0/8, ::1 and "localhost".
   [[nodiscard]] bool loopback() const;
 
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-// One to kEndpointsMax endpoints, separated by commas; blanks around them are ignored, a repeated one counts once. A
-// URL is refused: the scheme would promise something (HTTP, no TLS) that the flag does not decide.
+// One to kEndpointsMax endpoints, separated by commas. Surrounding spaces and duplicates are ignored. A URL is
+// rejected, because its scheme would suggest a protocol or TLS setting that it does not control.
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view list);
 
 }  // namespace syzygy

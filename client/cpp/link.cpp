@@ -19,7 +19,7 @@ namespace syzygy {
 
 namespace {
 
-constexpr int kLookaheadBytes = 1 << 20;  // many times what a watch tells at a time
+constexpr int kLookaheadBytes = 1 << 20;  // many times the size of a watch message
 
 int ms_of(Duration d) { return static_cast<int>(std::clamp<Duration::rep>(d.count(), 1, 3'600'000)); }
 
@@ -27,18 +27,18 @@ std::shared_ptr<grpc::Channel> open_channel(const ClientOptions& options, const 
                                             const grpc::SslCredentialsOptions& tls) {
   grpc::ChannelArguments args;
   args.SetUserAgentPrefix(options.user_agent);
-  // A channel that is thrown away takes its connection with it; a new one really connects anew.
+  // Discarding a channel closes its connection, so a new channel really reconnects.
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, ms_of(options.attempt_timeout));
-  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // repeated here, where the bounds are known
+  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // retries happen here, where the deadlines are known
   args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
-  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // a build machine's proxy for the web is no way to a daemon
-  // A connection that went dead without a word (a pulled cable, a lost NAT entry) is noticed within 15 s.
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // a CI machine's web proxy cannot reach the daemon
+  // Detects a silently dropped connection (a pulled cable, an expired NAT entry) within 15 s.
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // Every message that comes in would be answered by a ping that measures the line: another wake-up and another answer
-  // of the daemon's for each heartbeat. In exchange a stream may be this far ahead of us from the start.
+  // Bandwidth probing would answer every message with a ping, which costs the daemon another wake-up and reply per
+  // heartbeat. Without it, a stream needs a large window from the start.
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   args.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kLookaheadBytes);
   args.SetMaxReceiveMessageSize(64 << 20);
@@ -55,11 +55,11 @@ std::shared_ptr<grpc::Channel> open_channel(const ClientOptions& options, const 
   return grpc::CreateCustomChannel((literal ? "ipv4:" : "dns:///") + endpoint.text(), credentials, args);
 }
 
-// The gRPC library writes every failed handshake to stderr by itself, in the midst of what the CLI shows a person. What
-// it says is in our errors; only the words with which it aborts must not be lost. GRPC_VERBOSITY brings all of it back.
+// gRPC logs every failed handshake to stderr, in the middle of the CLI's output. The client's errors carry the same
+// information, so only assertion failures are printed. GRPC_VERBOSITY restores the full log.
 void quiet_grpc() {
   static const bool once = [] {
-    // Debian's Abseil looks for deadlocks at every lock, and aborts at a suspicion; gRPC's locks are not ours to mend.
+    // Debian's Abseil checks every lock for deadlocks and aborts on a suspected one, including those inside gRPC.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
     if (std::getenv("GRPC_VERBOSITY") != nullptr) return true;
     gpr_set_log_function([](gpr_log_func_args* said) {
@@ -128,7 +128,7 @@ std::shared_ptr<const DaemonLine> Link::open(std::size_t endpoint) {
   auto line = std::make_shared<DaemonLine>();
   line->endpoint = endpoint;
   line->serial = ++serials_;
-  // Certificates are renewed while a process lives for weeks. While their files are being replaced, the old ones do.
+  // Certificates are renewed during the life of a process. If the files are being replaced, the old ones stay in use.
   if (line->serial > 1) {
     if (auto read = read_tls(options_)) tls_ = *std::move(read);
   }
@@ -164,7 +164,7 @@ void Link::answered(const DaemonLine& line, std::string_view version) {
 void Link::lost(const DaemonLine& line, const Failed& why, Duration waited) {
   const std::lock_guard lock(mutex_);
   Trouble& trouble = troubles_[line.endpoint];
-  // The silence of an attempt that the caller's own end cut short says less than what was said before.
+  // An attempt that the caller's deadline cut short is less informative than the previous error.
   const bool cut_short = why.error.reason == "NO_ANSWER" && waited < options_.attempt_timeout;
   if (!cut_short || trouble.said.empty()) {
     trouble = {};
@@ -173,7 +173,7 @@ void Link::lost(const DaemonLine& line, const Failed& why, Duration waited) {
   }
   auto& open_line = lines_[line.endpoint];
   const bool is_current = open_line && open_line->serial == line.serial;
-  if (!is_current) return;  // another thread's call met the same trouble before
+  if (!is_current) return;  // another thread has already handled this failure
   if (!why.from_daemon) open_line.reset();
   if (active_ == line.endpoint) active_ = (active_ + 1) % lines_.size();
 }
@@ -195,7 +195,7 @@ std::optional<Error> Link::hopeless(const DaemonLine& line, const Failed& why, B
   const BootTime now = BootClock::now();
   if (until - now < kWorthIt || why.error.message.find("DNS resolution") != std::string::npos) return std::nullopt;
   const Probe seen = probe_until(options_.endpoints[line.endpoint], options_, std::min(until, now + kLook), stop);
-  if (seen.answer == Answer::kHttp2) return std::nullopt;  // what gRPC said is all there is
+  if (seen.answer == Answer::kHttp2) return std::nullopt;  // the probe adds nothing to gRPC's error
 
   const std::lock_guard lock(mutex_);
   Trouble& trouble = troubles_[line.endpoint];
@@ -224,7 +224,8 @@ Error Link::unreachable(Duration tried) const {
     error.message += (i > 0 ? "; " : "") + name + ": " + (said.empty() ? "not tried in time" : std::string(said));
     names += (i > 0 ? "," : "") + name;
   }
-  error.message += ". Check that syzygyd runs and that --daemon names its gRPC address; `syzygy doctor` looks closer.";
+  error.message +=
+      ". Check that syzygyd is running and that --daemon is its gRPC address. For details, run `syzygy doctor`.";
   error.metadata.emplace("endpoints", std::move(names));
   return error;
 }

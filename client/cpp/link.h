@@ -1,8 +1,8 @@
-// link.h - the connection under Client: which endpoint is in use, one attempt of a call over it, and what went wrong
-// where. Internal: knows gRPC's types. Everything may be called by any thread.
+// link.h - the connection under Client: the active endpoint, single attempts of a call, and each endpoint's last error.
+// Internal: exposes gRPC's types. Thread-safe.
 //
-// An attempt (Flight) runs on gRPC's threads and wakes the Waker that it was started with; it ends by its deadline or
-// by cancel(), always. It keeps itself and its channel alive until then.
+// An attempt (Flight) runs on gRPC's threads and wakes its Waker when it ends, which it always does by its deadline or
+// by cancel(). It keeps itself and its channel alive until then.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -50,8 +50,8 @@ class Link {
   Link& operator=(const Link&) = delete;
 
   std::shared_ptr<const DaemonLine> line();
-  // To be called right before something is given to queue(). gRPC orders that by itself; this says it in a way that
-  // ThreadSanitizer sees, too, since Debian's gRPC is not instrumented.
+  // Call immediately before handing an operation to the queue. gRPC already orders the two; this makes the order
+  // visible to ThreadSanitizer, because Debian's gRPC is not instrumented.
   grpc::CompletionQueue* queue() {
     handed_over_.fetch_add(1, std::memory_order_release);
     return &queue_;
@@ -59,23 +59,22 @@ class Link {
   // Sets the deadline (on gRPC's own clock) and the bearer token.
   void prepare(grpc::ClientContext& context, BootTime deadline);
 
-  // To be told of each attempt's end, and of how long it waited. lost(): the next line() is another endpoint's, or a
-  // fresh connection.
+  // Call one of these when an attempt ends. After lost(), line() returns another endpoint or a new connection.
   void answered(const DaemonLine& line);
   void answered(const DaemonLine& line, std::string_view version);
   void lost(const DaemonLine& line, const Failed& why, Duration waited);
-  // UNAUTHENTICATED: true if the token file holds another token by now.
+  // Call after UNAUTHENTICATED. True if the token file has changed.
   bool refresh_token();
 
-  // An error that no waiting heals was seen at every endpoint; asks the network (probe.h) where gRPC is vague, for
-  // at most 1.5 s an endpoint, and only before the first answer.
+  // Returns an error if every endpoint has one that waiting cannot fix. Where gRPC's error is vague, it probes the
+  // endpoint (probe.h) for at most 1.5 s, and only before the first answer.
   std::optional<Error> hopeless(const DaemonLine& line, const Failed& why, BootTime until, const StopSource* stop);
-  // Names every endpoint and what was wrong there last.
+  // Names every endpoint and its last error.
   Error unreachable(Duration tried) const;
 
   [[nodiscard]] bool ever_answered() const { return ever_answered_.load(std::memory_order_acquire); }
   [[nodiscard]] std::string answered_by() const;
-  // Of the daemon that answered last, as people are told: those of 0.1.0 name none.
+  // The version of the daemon that answered last, for messages. 0.1.0 does not report one.
   [[nodiscard]] std::string daemon_version() const;
   [[nodiscard]] const ClientOptions& options() const { return options_; }
   [[nodiscard]] std::string endpoint_text(const DaemonLine& line) const {
@@ -87,7 +86,7 @@ class Link {
     std::string said;
     bool mismatch = false;
     std::string reason;
-    std::optional<Error> daemon;  // what a daemon itself said: told as it is
+    std::optional<Error> daemon;  // an error from the daemon, passed on unchanged
   };
   std::shared_ptr<const DaemonLine> open(std::size_t endpoint);
 
@@ -101,7 +100,7 @@ class Link {
   std::vector<std::shared_ptr<const DaemonLine>> lines_;  // by endpoint; null: none open
   std::vector<Trouble> troubles_;                         // by endpoint
   std::string answered_by_;
-  std::string version_;  // as it was named; empty: not at all
+  std::string version_;  // as reported; empty if it was not
   grpc::CompletionQueue queue_;
   std::atomic<std::uint64_t> handed_over_{0};
   std::thread thread_;  // takes from queue_ until it is shut down and empty
@@ -159,7 +158,7 @@ class Flight final : public Completion, public std::enable_shared_from_this<Flig
     reader_->Finish(&response, &status_, static_cast<Completion*>(this));
   }
   void complete(bool) override {
-    // The owner may let go as soon as it sees done_.
+    // The owner may release this as soon as it sees done_.
     const auto self = std::move(self_);
     done_.store(true, std::memory_order_release);
     waker_->wake();
@@ -169,7 +168,7 @@ class Flight final : public Completion, public std::enable_shared_from_this<Flig
   // REQUIRES: done(), for all below.
   [[nodiscard]] const grpc::Status& status() const { return status_; }
   [[nodiscard]] const DaemonLine& line() const { return *line_; }
-  // What the daemon names as its version, or nothing.
+  // The version that the daemon reported, or "".
   [[nodiscard]] std::string_view version() const {
     const auto& told = context_.GetServerInitialMetadata();
     const auto found = told.find("syzygy-version");
@@ -177,7 +176,7 @@ class Flight final : public Completion, public std::enable_shared_from_this<Flig
   }
 
   Response response;
-  const BootTime sent_at;  // before the request was sent: what a lease in the answer counts from
+  const BootTime sent_at;  // taken before sending; a lease in the reply counts from here
 
  private:
   std::shared_ptr<const DaemonLine> line_;
@@ -189,7 +188,7 @@ class Flight final : public Completion, public std::enable_shared_from_this<Flig
   std::shared_ptr<Flight> self_;  // while the queue knows of it
 };
 
-// One attempt, started. Its bytes are taken here: `request` may go.
+// Starts one attempt. `request` is serialised here and need not outlive the call.
 template <class Response, class Request>
 std::shared_ptr<Flight<Response>> start_flight(Link& link, const Request& request, BootTime deadline,
                                                std::shared_ptr<Waker> waker) {
@@ -198,7 +197,7 @@ std::shared_ptr<Flight<Response>> start_flight(Link& link, const Request& reques
   return flight;
 }
 
-// What a finished flight came to; tells the link.
+// Returns the result of a finished attempt, and reports it to the link.
 template <class Response>
 std::expected<Response, Failed> land(Link& link, Flight<Response>& flight) {
   if (flight.status().ok()) {

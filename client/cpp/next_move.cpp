@@ -8,26 +8,26 @@ namespace syzygy {
 
 namespace {
 
-bool in_hand(v1::RoundState state) {  // somebody is elected, or has to be
+bool in_hand(v1::RoundState state) {  // an applier is elected, or must be
   return state == v1::ROUND_STATE_ELECTED || state == v1::ROUND_STATE_APPLYING || state == v1::ROUND_STATE_RECOVERING;
 }
 
 bool holds_target(v1::RoundState state) { return in_hand(state) || state == v1::ROUND_STATE_INDETERMINATE; }
 
-// Nullopt: go on running.
+// Nullopt: the run continues.
 std::optional<moves::Stop> end_of_run(const v1::Target& view, const Self& self) {
   const v1::Round* round = find_round(view, self.running_round);
-  // A daemon that lost its memory knows nothing of the round: the fence, or the lease by the own clock, decides then.
+  // A daemon that lost its store does not know the round. The fence or the local lease timer then decides.
   if (round == nullptr) return std::nullopt;
   if (!in_hand(round->state()) || round->applier().token() > self.running.value) {
     return moves::Stop{moves::Stop::Why::kTokenLost,
-                       "the right to apply under token " + std::to_string(self.running.value) + " is gone"};
+                       "token " + std::to_string(self.running.value) + " is no longer valid"};
   }
   if (!round->sever_reason().empty()) return moves::Stop{moves::Stop::Why::kSevered, round->sever_reason()};
-  // A fenced run goes on: its report is still good as long as nobody was granted a higher token.
+  // A fenced run continues: its report is valid until a higher token is granted.
   if (round->state() == v1::ROUND_STATE_RECOVERING && !self.fenced) {
     return moves::Stop{moves::Stop::Why::kTokenLost, "the lease of token " + std::to_string(self.running.value) +
-                                                         " is over, and the round is being recovered"};
+                                                         " has expired, and the round is being recovered"};
   }
   return std::nullopt;
 }
@@ -87,7 +87,7 @@ Move next_move(const v1::Target& view, const Self& self) {
   switch (round->state()) {
     case v1::ROUND_STATE_SUCCEEDED:
     case v1::ROUND_STATE_FAILED:
-      // What became of somebody else's round is not the outcome of one who had nothing pending.
+      // A process with nothing pending does not inherit the outcome of the round that it settled.
       if (self.settling) return moves::Rejoin{moves::Rejoin::Why::kSettled};
       return moves::Finish{self.round, round->state()};
     case v1::ROUND_STATE_INDETERMINATE:
@@ -100,7 +100,7 @@ Move next_move(const v1::Target& view, const Self& self) {
     case v1::ROUND_STATE_SUPERSEDED:
       return moves::Rejoin{moves::Rejoin::Why::kSuperseded};
     case v1::ROUND_STATE_GATHERING:
-      // It would wait for an operator. Who joins now is told so at once, and so is who joined before.
+      // The round would wait for an operator. A new joiner learns that at once, and so must earlier ones.
       for (const auto& other : view.rounds()) {
         if (other.state() == v1::ROUND_STATE_INDETERMINATE) return moves::Finish{RoundId(other.id()), other.state()};
       }
@@ -108,7 +108,7 @@ Move next_move(const v1::Target& view, const Self& self) {
     case v1::ROUND_STATE_ELECTED:
     case v1::ROUND_STATE_APPLYING:
     case v1::ROUND_STATE_RECOVERING:
-      // Who only came to look is kept beside the rounds, not in them.
+      // A process that only settles is recorded outside the rounds.
       if (self.settling || is_member(*round, self.incarnation)) return moves::Wait{};
       return moves::Rejoin{moves::Rejoin::Why::kNotAMember};
     default:
@@ -118,7 +118,7 @@ Move next_move(const v1::Target& view, const Self& self) {
 
 namespace {
 
-// Somebody came with another plan while this round gathered, and has given up: that is why it lacks him.
+// True if a missing party joined with another plan while this round was gathering, and then timed out.
 bool was_diverged(const v1::Target& view, const v1::Round& own) {
   const auto here = [&](const std::string& party) {
     return std::ranges::any_of(own.members(), [&](const v1::Member& m) {
@@ -159,7 +159,7 @@ WaitsFor waits_for_joining(const v1::Target* view, bool reached) {
   const auto in = [&](auto&& states) {
     return std::ranges::any_of(view->rounds(), [&](const v1::Round& r) { return states(r.state()); });
   };
-  // What was heard last of the target, before what may have become of it.
+  // The last known state of the target takes precedence over the lost contact.
   if (in([](v1::RoundState state) { return state == v1::ROUND_STATE_INDETERMINATE; })) return WaitsFor::kOperator;
   if (in(in_hand)) return WaitsFor::kTarget;
   return reached ? WaitsFor::kParties : WaitsFor::kDaemon;

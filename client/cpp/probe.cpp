@@ -63,7 +63,7 @@ class Socket {
 
 using Addresses = std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)>;
 
-// getaddrinfo has no timeout: it works on a thread of its own, which is left behind when it takes too long.
+// getaddrinfo has no timeout, so it runs on a thread that is abandoned if it takes too long.
 std::expected<Addresses, std::string> resolve(const Endpoint& endpoint, const Until& until) {
   struct Asking {
     std::string host;
@@ -86,7 +86,7 @@ std::expected<Addresses, std::string> resolve(const Endpoint& endpoint, const Un
     asking->answered.request(1);
   }).detach();
   if (!until.ready(asking->answered.fd(), POLLIN) || asking->answered.signal() == 0) {
-    return std::unexpected("no answer from the name service in time");
+    return std::unexpected("the DNS lookup timed out");
   }
   if (asking->error != 0) return std::unexpected(::gai_strerror(asking->error));
   return Addresses(std::exchange(asking->found, nullptr), &::freeaddrinfo);
@@ -203,7 +203,7 @@ std::string date_of(std::int64_t seconds) {
   return text.data();
 }
 
-// Only here the certificate that has ended is known: a refused handshake keeps none.
+// An expired certificate is only available here, because a failed handshake keeps none.
 int note_the_end(int good, X509_STORE_CTX* store) {
   if (good == 0 && ::X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_HAS_EXPIRED) {
     auto* ssl = static_cast<SSL*>(::X509_STORE_CTX_get_ex_data(store, ::SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -226,7 +226,7 @@ class TlsHello {
  public:
   TlsHello(int fd, const Until& until) : fd_(fd), until_(until) {}
 
-  // `verify`: empty CA means the system's. Without it any certificate will do: only whether it speaks TLS is asked.
+  // An empty `ca` means the system's. If it is null, any certificate is accepted, to test only for TLS.
   Shaken shake(const std::string& name, const std::string* ca) {
     SslContext context(::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free);
     if (!context) return {Answer::kTlsFailed, "OpenSSL cannot start"};
@@ -340,32 +340,34 @@ std::string sentence(const Endpoint& endpoint, const ClientOptions& options, Ans
     case Answer::kHttp2:
       return at + "speaks HTTP/2, as a gRPC server does.";
     case Answer::kUnresolved:
-      return at + "the name has no address (" + detail + ").";
+      return at + "could not resolve the host name (" + detail + ").";
     case Answer::kRefused:
-      return at + "connection refused: nobody listens there.";
+      return at + "connection refused; nothing is listening on that port.";
     case Answer::kUnreachable:
       return at + "cannot be reached (" + detail + ").";
     case Answer::kTimedOut:
-      return at + "no answer in time: a firewall in between, or a host that is down or stuck.";
+      return at + "timed out; a firewall may be blocking it, or the host is down or stuck.";
     case Answer::kClosed:
-      return at + "hung up without a word: it is not a gRPC port, or something in between closes connections.";
+      return at +
+             "the connection was closed without a reply; this is not a gRPC port, or a proxy or firewall closes "
+             "connections.";
     case Answer::kHttp1:
-      return at + "a web server answers (HTTP/1). The daemon's gRPC port is meant, by default " +
-             std::to_string(kGrpcPortDefault) + "; its HTTP port is another.";
+      return at + "an HTTP/1 server answered. Use the daemon's gRPC port (by default " +
+             std::to_string(kGrpcPortDefault) + "), not its HTTP port.";
     case Answer::kOther:
-      return at + "something else than a gRPC server answers there.";
+      return at + "the server that answered is not a gRPC server.";
     case Answer::kWantsTls:
-      return at + "the server speaks TLS and this client did not: give --tls (and --ca-file).";
+      return at + "the server requires TLS; pass --tls (and --ca-file).";
     case Answer::kNoTls:
-      return at + "the server speaks no TLS and this client did: leave out --tls, or give the daemon a certificate.";
+      return at + "the server does not use TLS; remove --tls and --ca-file, or give the daemon a certificate.";
     case Answer::kUntrusted:
-      return at + "its certificate is not accepted (" + detail + "): give the CA that signed it with --ca-file.";
+      return at + "its certificate is not trusted (" + detail + "); pass the CA that signed it with --ca-file.";
     case Answer::kExpired:
-      return at + "its certificate ended on " + detail +
-             ": put a renewed one in its place on the daemon's host, which reads it by itself.";
+      return at + "its certificate expired on " + detail +
+             "; replace it on the daemon's host. The daemon reloads it automatically.";
     case Answer::kWrongName:
-      return at + "its certificate is not for " + printable(name) + " (" + detail +
-             "): give the name that it carries with --server-name.";
+      return at + "its certificate is not valid for " + printable(name) + " (" + detail +
+             "); pass a name from the certificate with --server-name.";
     case Answer::kTlsFailed:
       return at + "the TLS handshake failed (" + detail + ").";
   }
@@ -386,7 +388,7 @@ Shaken look(const Endpoint& endpoint, const ClientOptions& options, const Until&
   if (!options.tls) {
     const Answer answer = hello_in_plaintext(first.socket.fd(), until);
     if (answer != Answer::kClosed) return {answer, {}};
-    // Many TLS servers hang up on plaintext without an alert: does it shake hands?
+    // Many TLS servers close a plaintext connection without an alert, so try a handshake.
     first.socket = Socket();  // some serve one at a time
     Connected second = connect_any(addresses->get(), until);
     if (second.error != 0) return {answer, {}};
@@ -398,12 +400,12 @@ Shaken look(const Endpoint& endpoint, const ClientOptions& options, const Until&
   if (!ca) return {Answer::kUntrusted, ca.error().message};
   const std::string& name = options.server_name.empty() ? endpoint.host : options.server_name;
   const BootTime now = BootClock::now();
-  const Until half{now + (until.at - now) / 2, until.stop};  // the rest is for a second look
+  const Until half{now + (until.at - now) / 2, until.stop};  // leaves time for a second probe
   Shaken shaken = TlsHello(first.socket.fd(), half).shake(name, &*ca);
   if (shaken.answer != Answer::kTlsFailed && shaken.answer != Answer::kClosed && shaken.answer != Answer::kTimedOut) {
     return shaken;
   }
-  // A server without TLS takes our hello for garbage: does it understand plaintext?
+  // A server without TLS rejects the handshake as garbage, so try plaintext.
   first.socket = Socket();
   Connected second = connect_any(addresses->get(), until);
   if (second.error != 0) return shaken;

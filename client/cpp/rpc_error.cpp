@@ -74,7 +74,7 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
         rpc::RetryInfo info;
         if (!info.ParseFromString(detail.value())) continue;
         const auto& delay = info.retry_delay();
-        // A peer's number: kept within what arithmetic on it can bear.
+        // The value comes from a peer, so it is bounded to prevent overflow.
         if (delay.seconds() < 0 || delay.seconds() > 86'400) continue;
         out.error.retry_after = Duration(delay.seconds() * 1'000 + delay.nanos() / 1'000'000);
       }
@@ -89,7 +89,7 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
   const std::string said = printable(essence(status.error_message()), 300);
   switch (status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
-    case grpc::StatusCode::UNKNOWN:    // gRPC says so of streams that broke
+    case grpc::StatusCode::UNKNOWN:    // gRPC uses this for broken streams
     case grpc::StatusCode::INTERNAL:   // likewise, and of proxies that answer something else
     case grpc::StatusCode::CANCELLED:  // a server that is stopping
     case grpc::StatusCode::ABORTED:
@@ -106,13 +106,14 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
       break;
     case grpc::StatusCode::UNIMPLEMENTED:
       out.error.reason = "NOT_SYZYGY";
-      out.error.message = endpoint +
-                          " does not know this call: it is a proxy without a route to syzygyd, another service, or an "
-                          "older syzygyd. Check --daemon and the proxy's routes, or upgrade syzygyd.";
+      out.error.message =
+          endpoint +
+          " does not implement this call: it is a proxy without a route to syzygyd, another service, or an "
+          "older syzygyd. Check --daemon and the proxy's routes, or upgrade syzygyd.";
       break;
     case grpc::StatusCode::UNAUTHENTICATED:
       out.error.reason = "UNAUTHENTICATED";
-      out.error.message = endpoint + " wants a valid bearer token (--token-file): " + said;
+      out.error.message = endpoint + " requires a valid bearer token (--token-file): " + said;
       break;
     default:
       out.error.reason = "RPC_FAILED";

@@ -1,4 +1,4 @@
-// rpc_error.h - a failed gRPC call as an Error, and whether trying again can help. Internal: knows gRPC's types.
+// rpc_error.h - converts a failed gRPC call to an Error, and decides whether to retry. Internal: exposes gRPC's types.
 #pragma once
 
 #include <grpcpp/support/status.h>
@@ -9,11 +9,11 @@ namespace syzygy {
 
 struct Failed {
   Error error;
-  bool from_daemon = false;  // it carries an ErrorInfo of the domain "syzygy": a daemon said so
-  bool passing = false;      // nothing definite was answered: repeat it, with the same request id
+  bool from_daemon = false;  // it has an ErrorInfo of the domain "syzygy"
+  bool passing = false;      // transient: retry with the same request id
 };
 
-// REQUIRES: !status.ok(). `endpoint` is named in the message of what the transport says.
+// REQUIRES: !status.ok(). Transport errors name `endpoint`.
 Failed failed(const grpc::Status& status, const std::string& endpoint);
 
 }  // namespace syzygy

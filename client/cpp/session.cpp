@@ -14,7 +14,7 @@ namespace {
 
 using namespace happening;  // NOLINT(google-build-using-namespace): its names are this file's subject
 
-constexpr Duration kRereadApart{1'000};  // a hundred visits at once are one reason to read again
+constexpr Duration kRereadApart{1'000};  // many visits at once cause only one reread
 
 google::protobuf::Duration proto_of(Duration d) {
   google::protobuf::Duration out;
@@ -23,12 +23,12 @@ google::protobuf::Duration proto_of(Duration d) {
   return out;
 }
 
-// False: it was dropped and made anew while this process waited.
+// False if the database was dropped and recreated while this process waited.
 bool same_database(const Pending& a, const Pending& b) {
   return !a.binding || !b.binding || a.binding->minted_id() == b.binding->minted_id();
 }
 
-// It would have this process wait for others, though it voted: it took no notice of the vote.
+// True if the daemon ignored the vote, and tells this process to wait for the others.
 bool knows_no_votes(const v1::JoinResponse& response, const IncarnationId& own) {
   const v1::Round* round = find_round(response.target(), RoundId(response.round_id()));
   if (response.verdict() != v1::VERDICT_WAIT || round == nullptr || round->state() != v1::ROUND_STATE_GATHERING)
@@ -96,7 +96,7 @@ std::optional<Happening> Session::Impl::next(BootTime until) {
   }
 }
 
-// One turn: tells what there is to tell, does what there is to do. Nullopt: wait until due(), or to be woken.
+// Returns the next happening, after doing any work that is due. Nullopt: sleep until due() or a wake-up.
 std::optional<Happening> Session::Impl::turn() {
   while (true) {
     if (!queue_.empty()) {
@@ -106,7 +106,7 @@ std::optional<Happening> Session::Impl::turn() {
     }
     if (stop_wanted()) {
       const bool first = !std::exchange(stop_told_, true);
-      if (first) ::epoll_ctl(epoll_, EPOLL_CTL_DEL, stop_->fd(), nullptr);  // it stays readable, and is told now
+      if (first) ::epoll_ctl(epoll_, EPOLL_CTL_DEL, stop_->fd(), nullptr);  // it stays readable, and is reported now
       if (!busy()) return stop_waiting(stop_->signal());
       if (first) return StopWanted{stop_->signal()};
     }
@@ -134,11 +134,11 @@ std::optional<Happening> Session::Impl::turn() {
   }
 }
 
-// What the threads have noticed.
+// Returns what the background threads have observed.
 std::optional<Happening> Session::Impl::tell_news() {
   const std::lock_guard lock(mutex_);
   const Error* lost = renew_lost_ ? &*renew_lost_ : watch_lost_ ? &*watch_lost_ : nullptr;
-  // A daemon whose store stands still is silent at first, and says so later: that is news again.
+  // A daemon with a stalled store is silent at first and reports the cause later, which is a new happening.
   const bool store = lost != nullptr && lost->reason == "STORE_UNAVAILABLE";
   if (lost != nullptr && (!contact_told_lost_ || (store && !store_told_lost_))) {
     store_told_lost_ = store;
@@ -171,7 +171,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   if (now < join_at_) return std::nullopt;
   auto read = options_.read_pending(cause_);
   if (!read) {
-    if (ever_joined_) say_goodbye("what is pending cannot be read");
+    if (ever_joined_) say_goodbye("the pending migrations could not be read");
     return PendingFailed{std::move(read.error())};
   }
   pending_ = *std::move(read);
@@ -182,7 +182,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   join_.set_party(options_.party.value);
   if (pending_.plan) *join_.mutable_plan() = *pending_.plan;
   if (options_.quorum) *join_.mutable_quorum() = *options_.quorum;
-  // The daemon's count must not end before ours: what it ends is EXPIRED, and joined anew.
+  // The daemon's timeout must not end before this one: the round would expire and be joined again.
   *join_.mutable_timeout() = proto_of(std::max(deadline_ - BootClock::now(), Duration{1}));
   if (options_.lease.count() > 0) *join_.mutable_lease() = proto_of(options_.lease);
   join_.set_voter_only(options_.voter_only || behind_);
@@ -213,7 +213,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
 }
 
 BootTime Session::Impl::join_until() const {
-  // A visit is answered at once, whether or not a daemon hears of it.
+  // With nothing pending, the result is immediate even if no daemon records the visit.
   if (!pending_.plan) return std::min(deadline_, plus(join_began_, options_.leave_bound));
   if (ever_joined_) return deadline_;
   return std::min(deadline_, plus(join_began_, client_->options().connect_timeout));
@@ -257,7 +257,7 @@ std::optional<Happening> Session::Impl::go_on_joining() {
 
 std::optional<Happening> Session::Impl::join_failed(Failed why) {
   if (!why.passing) {
-    // Nothing pending stays true when the daemon is in trouble; that it disagrees (about the binding, say) matters.
+    // Nothing is pending even if the daemon is unavailable. A rejection, for example of the binding, does matter.
     const bool trouble = why.error.code == ErrorCode::kUnavailable || why.error.code == ErrorCode::kResourceExhausted ||
                          why.error.code == ErrorCode::kInternal;
     if (!pending_.plan && trouble) {
@@ -301,19 +301,18 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
 
   const View present = view();
   if (options_.vote_for.count() > 0 && knows_no_votes(response, self_.incarnation)) {
-    say_goodbye("this daemon knows no votes");
-    return Refused{
-        Error{ErrorCode::kUnimplemented,
-              "VOTES_UNKNOWN",
-              "The daemon (syzygyd " + link().daemon_version() +
-                  ") is older than this syzygy, and knows no votes: nobody would count this party once "
-                  "its process has ended, so it left again. Upgrade syzygyd, or wait together without --vote.",
-              {},
-              std::nullopt}};
+    say_goodbye("the daemon does not support votes");
+    return Refused{Error{ErrorCode::kUnimplemented,
+                         "VOTES_UNKNOWN",
+                         "The daemon (syzygyd " + link().daemon_version() +
+                             ") is older than this syzygy and does not support votes, so this party has left the "
+                             "round. Upgrade syzygyd, or run all clusters together without --vote.",
+                         {},
+                         std::nullopt}};
   }
   switch (response.verdict()) {
     case v1::VERDICT_DONE:
-      // Who is here, and who is missing, tells the round itself.
+      // The round itself shows who has voted and who is missing.
       if (const std::string notice = without_votes(response.notice()); !notice.empty())
         queue_.emplace_back(Notice{notice});
       queue_.emplace_back(finish(Ending::kVoted, present, round, {}));
@@ -322,7 +321,7 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
     case v1::VERDICT_SETTLE:
       if (!response.notice().empty()) queue_.emplace_back(Notice{response.notice()});
       phase_ = Phase::kMember;
-      // Not the present view: what the watch has brought since is news, also where nobody called next() in between.
+      // Not the current view: whatever the watch has delivered since is new, even if next() was not called meanwhile.
       decided_ = std::make_shared<const v1::Target>(response.target());
       diverged_told_.clear();
       reread_at_ = plus(joined_at_, options_.reread_every);
@@ -409,8 +408,8 @@ std::optional<Happening> Session::Impl::reread() {
   reread_at_ = plus(reread_last_, options_.reread_every);
   if (!read) return RereadFailed{std::move(read.error())};
   if (same_plan(read->plan, pending_.plan) && same_database(*read, pending_)) return std::nullopt;
-  // Without the goodbye the daemon would count this process in two rounds: it stays, and tries again soon.
-  if (!say_goodbye("what is pending here has changed")) {
+  // Unless it leaves first, the daemon would count this process in two rounds. So it stays, and retries soon.
+  if (!say_goodbye("the pending migrations have changed")) {
     reread_at_ = plus(BootClock::now(), std::min(options_.reread_every, options_.leave_bound));
     return std::nullopt;
   }
@@ -469,7 +468,7 @@ std::optional<Happening> Session::Impl::follow(const View&, const moves::Stop& s
   return TokenLost{running};
 }
 
-// What this process has applied, or found applied under its own claim, it has seen.
+// No check is needed for a plan that this process applied, or found applied under its own claim.
 bool Session::Impl::has_to_look(const View& view, const RoundId& id) const {
   if (!options_.look || !pending_.plan || pending_.plan->opaque()) return false;
   const v1::Round* round = view != nullptr ? find_round(*view, id) : nullptr;
@@ -501,20 +500,20 @@ std::optional<Happening> Session::Impl::look() {
   }
   if (arrival) return lacking(*arrival);
   Error why = arrival.error();
-  why.message = "round " + told_.round.value + " has succeeded, but whether it stands in this process's own database " +
-                "could not be seen: " + why.message;
+  why.message = "round " + told_.round.value +
+                " has succeeded, but its result could not be verified in this database: " + why.message;
   return PendingFailed{std::move(why)};
 }
 
-// It is another database, or an older state of it, than the one in which the round succeeded.
+// This is not the database in which the round succeeded, or it is an older state of it.
 std::optional<Happening> Session::Impl::lacking(const Arrival& arrival) {
   if (left_before_look_ || stop_wanted()) return Stopped{stop_wanted() ? stop_->signal() : 0, left_told_};
   looked_after_ = told_.round;
   behind_ = arrival.standby;
-  queue_.emplace_back(Notice{
-      "round " + told_.round.value + " has succeeded, but its step " + arrival.missing +
-      " does not stand in this database" +
-      (behind_ ? ", a standby, which may lag behind: waiting for it" : " (was a backup put back?): gathering anew")});
+  queue_.emplace_back(Notice{"round " + told_.round.value + " has succeeded, but its step " + arrival.missing +
+                             " is not applied in this database" +
+                             (behind_ ? ", a standby that may be lagging; waiting for it"
+                                      : " (was a backup restored?); joining a new round")});
   join_again();
   return std::nullopt;
 }
@@ -568,13 +567,13 @@ bool Session::Impl::say_goodbye(const std::string& reason) {
   request.set_reason(reason);
   auto left = client_->leave(request, Bound{plus(BootClock::now(), options_.leave_bound), nullptr});
   const std::lock_guard lock(mutex_);
-  // A daemon that does not know this process, or refuses, has heard it all the same.
+  // Even an error from the daemon means that it received the request.
   const bool told = left.has_value() || !may_heal(left.error());
   if (told) member_ = false;
   return told;
 }
 
-// True: a daemon may have counted it all the same, with its answer still under way.
+// True if a daemon may have counted the join although its reply has not arrived.
 bool Session::Impl::cancel_join() {
   const auto flight = std::exchange(join_flight_, nullptr);
   flight->cancel();
@@ -582,7 +581,7 @@ bool Session::Impl::cancel_join() {
   return link().ever_answered() || flight->line().channel->GetState(false) == GRPC_CHANNEL_READY;
 }
 
-// One goodbye was tried, and that is enough: close() says no other.
+// One attempt to leave is enough, so close() makes no other.
 void Session::Impl::end_membership() {
   const std::lock_guard lock(mutex_);
   member_ = false;
@@ -607,7 +606,7 @@ Happening Session::Impl::stop_waiting(int signal) {
   }
   const bool asked = join_flight_ != nullptr || phase_ == Phase::kMember || (phase_ == Phase::kJoin && sequence_ > 0);
   const bool may_be_counted = join_flight_ ? cancel_join() : link().ever_answered();
-  // Where no daemon was ever reached there is nobody to tell.
+  // If no daemon was ever reached, there is nothing to leave.
   bool told = phase_ == Phase::kLeft ? left_told_ : left_told_ || !asked;
   if (asked && may_be_counted) told = say_goodbye("stopped by signal " + std::to_string(signal));
   end_membership();
@@ -636,7 +635,7 @@ Happening Session::Impl::deadline_reached(const View& present, std::optional<Err
   } else {
     out.waits_for = waits_for(present.get(), out.round);
   }
-  if (phase_ == Phase::kMember) say_goodbye("its time to wait is over");
+  if (phase_ == Phase::kMember) say_goodbye("timed out");
   end_membership();
   return out;
 }
@@ -648,12 +647,12 @@ Happening Session::Impl::finish(Ending ending, const View& present, const RoundI
   out.warning = std::move(warning);
   const v1::Round* round = present != nullptr && !id.empty() ? find_round(*present, id) : nullptr;
   const std::lock_guard lock(mutex_);
-  // Told of another round's fate, it still stands in its own: close() says goodbye there.
+  // If the result is another round's, this process is still a member of its own, which close() leaves.
   member_ = member_ && is_gathering(present.get(), self_.round);
   if (round != nullptr && ending != Ending::kNothingPending) {
     out.round = *round;
     out.outcome = round->outcome();
-    // A round that never applied anything has no outcome; why it was dissolved, and by whom, stands in its event.
+    // A round that never applied anything has no outcome. Its event says who aborted it and why.
     if (const auto why = dissolved_why_.find(round->id());
         out.outcome.message().empty() && why != dissolved_why_.end()) {
       out.outcome.set_message(why->second);
@@ -664,7 +663,7 @@ Happening Session::Impl::finish(Ending ending, const View& present, const RoundI
   return out;
 }
 
-// ---- The face ----
+// ---- The public interface ----
 
 Session::Session(std::shared_ptr<Client> client, SessionOptions options, const StopSource* stop)
     : impl_(std::make_unique<Impl>(std::move(client), std::move(options), stop)) {}

@@ -1,17 +1,16 @@
-// session.h - one process's participation in a round, from reading what is pending to knowing the outcome.
+// session.h - one process's participation in a round, from computing its plan to learning the outcome.
 //
-// The caller's thread drives it by calling next() in a loop and doing what it is told; everything that may take the
-// caller's database (read_pending) runs on that thread, inside next(). Threads of its own only keep the lease and the
-// watch, so both live on while the caller applies steps and does not call next(). must_stop(), progress(), view() and
-// fd() may be used by any thread; everything else belongs to the caller's.
+// The caller drives it by calling next() in a loop and acting on each happening (event). The callbacks that use the
+// caller's database run on that thread, inside next(). Background threads renew the lease and watch the target, also
+// while the caller is applying steps. Any thread may use must_stop(), progress(), view() and fd(); everything else
+// belongs to the caller's thread.
 //
-// Whatever the daemon does, every call returns by the bound that it was given, and the session as a whole by its
-// timeout, with a definite answer. The timeout bounds waiting, never a run: from Elected until the run is reported (or
-// declined) it does not strike.
+// Whatever the daemon does, every call returns by its bound, and the session ends with a definite result by its
+// timeout. The timeout limits waiting only: it is suspended from Elected until the run is reported or declined.
 //
-// How it goes: next() -> Changed, Diverged, ContactLost, ... -> Elected -> [claim in the target] confirm() -> PROCEED
-// -> [run; progress(), must_stop()] -> report() -> next() -> Finished -> close(). The happenings marked *last* end the
-// session: next() gives the same one again.
+// The sequence is: next() -> Changed, Diverged, ContactLost, ... -> Elected -> [claim in the target] confirm() ->
+// PROCEED -> [run; progress(), must_stop()] -> report() -> next() -> Finished -> close(). A happening marked *Last*
+// ends the session, and next() keeps returning it.
 #pragma once
 
 #include <functional>
@@ -36,18 +35,18 @@ struct Pending {
   std::optional<v1::Plan> plan;
   std::optional<v1::Binding> binding;    // absent: the caller has no database
   std::optional<v1::Snapshot> snapshot;  // absent likewise
-  bool checked = false;                  // it knows by itself that its opaque plan is pending
+  bool checked = false;                  // the caller has verified that its opaque plan is pending
 };
 
-// What the caller's own database shows of a plan that others say is applied.
+// Whether the caller's database contains a plan that the daemon reports as applied.
 struct Arrival {
-  std::string missing;   // the first of its steps that does not stand there; empty: all do
-  bool standby = false;  // the server follows another one: what is missing may be on its way
+  std::string missing;   // the first step that is not applied there; empty: none
+  bool standby = false;  // the server is a standby, so the step may still arrive
 };
 
 enum class ReadCause {
   kFirst,    // before the first join
-  kRegular,  // its round still gathers: something may have changed (every `reread_every`, and on hints)
+  kRegular,  // its round is still gathering (every `reread_every`, and on hints of a change)
   kAgain,    // its round was superseded, expired or is gone: it joins again
 };
 
@@ -59,23 +58,23 @@ struct SessionOptions {
   Duration timeout{1'800'000};       // of waiting
   Duration lease{0};                 // 0: the daemon's default
   bool voter_only = false;
-  bool fail_on_divergence = false;  // only told to the others: the caller acts on Diverged
+  bool fail_on_divergence = false;  // only shown to the others; the caller acts on Diverged
   bool again = false;
-  Duration vote_for{0};  // not 0: its party votes, and is told so (kVoted) where nobody needs to stay
-  Duration hold{0};      // the release gate stays shut for so long after the last old instance has ended
+  Duration vote_for{0};  // not 0: record a vote, and end with kVoted unless this process must stay
+  Duration hold{0};      // the release gate stays closed this long after the last old instance stops
   std::string host;
   std::string client_version;
   std::string release;
   Duration reread_every{30'000};
-  Duration leave_bound{2'000};  // for a goodbye, an acknowledgement, and for noting a visit
-  // Reads what is pending now. An error ends the session (PendingFailed), except with kRegular, where it is told as
-  // RereadFailed and the wait goes on.
+  Duration leave_bound{2'000};  // for leaving, acknowledging a failure, and recording a visit
+  // Reads what is pending now. An error ends the session (PendingFailed), except with kRegular, where it becomes
+  // RereadFailed and the wait continues.
   std::function<Result<Pending>(ReadCause)> read_pending;
-  // Looks whether what this process came for has arrived, before it is told so: the others may have been told of a
-  // database that is not this one any more, since a backup was put back. What is missing is gathered for anew. Absent:
-  // the caller cannot look (an opaque plan, no database), and the daemon is believed.
+  // Verifies that the plan is applied in the caller's database before success is reported, because a backup may have
+  // been restored since. If a step is missing, the session joins a new round. If unset (an opaque plan, no database),
+  // the daemon is trusted.
   std::function<Result<Arrival>(const v1::Plan&)> look;
-  Duration look_patience{15'000};  // for a database that does not answer then, and a standby that lags behind
+  Duration look_patience{15'000};  // how long to retry an unreachable database or a lagging standby
   bool unattended = false;         // the release gate stays closed while it cannot see the previous release
 };
 
@@ -83,14 +82,14 @@ namespace happening {
 
 using View = std::shared_ptr<const v1::Target>;  // never null in a happening, unless it says so
 
-// The target moved. Several moves may be told at once; `events` are in order.
+// The target changed. One happening may cover several changes; `events` are in order.
 struct Changed {
   View view;
   RoundId round;  // the one that this session waits for; empty before it joined
   std::vector<v1::Event> events;
   bool gap = false;  // events before these are missing
 };
-// A sentence for people that came with a join, e.g. that a pin overrides the given quorum.
+// A message from the daemon in reply to a join, e.g. that a pin overrides the given quorum.
 struct Notice {
   std::string text;
 };
@@ -102,26 +101,26 @@ struct Elected {
   v1::Round round;
   View view;
 };
-// Parties gather around different plans. Told again when the other side changes; of one who has left already, only the
-// first difference is known. The wait goes on.
+// The parties have different plans. Repeated when the other side changes. For a party that has already left, only the
+// first difference is known. The wait continues.
 struct Diverged {
   std::vector<v1::Divergence> with;
   View view;
 };
 struct ContactLost {
   Error why;
-  bool member = true;  // false: no daemon has taken this process in yet, so no lease keeps a place for it
+  bool member = true;  // false: this process has not joined yet, and so has no lease
 };
 struct ContactRegained {};
-// The lease under which an unfenced run goes on is over by this machine's clock: stop the child now.
+// The lease of an unfenced run has expired by this machine's clock: stop the child now.
 struct LeaseOver {
   Token token;
 };
-// This process runs under a token that was replaced: stop the run. Its commits are refused anyhow where it is fenced.
+// This process's token was replaced: stop the run. If the run is fenced, its commits are rejected anyway.
 struct TokenLost {
   Token token;
 };
-// The round was severed while this process applies: stop, roll back, then leave() with what stands in the target.
+// The round was aborted during this process's run: stop, roll back, then leave() with the state of the target.
 struct Severed {
   std::string reason;
 };
@@ -136,11 +135,11 @@ struct RereadFailed {
 enum class Ending {
   kApplied,         // SUCCEEDED: by this process or by another party
   kNothingPending,  // there was nothing to do here
-  kAlreadyApplied,  // before this process came
+  kAlreadyApplied,  // before this process joined
   kFailed,
-  kIndeterminate,  // nobody knows; an operator must look
-  kDissolved,      // severed while it gathered
-  kVoted,          // its party's vote stands, and nobody needs to wait: the round gathers on
+  kIndeterminate,  // the outcome is unknown; an operator must resolve it
+  kDissolved,      // aborted while gathering
+  kVoted,          // the vote is recorded, and the round continues without this process
 };
 // *Last.* The outcome is known.
 struct Finished {
@@ -148,8 +147,8 @@ struct Finished {
   bool by_this_process = false;    // its own report or claim decided it
   std::optional<v1::Round> round;  // absent: nothing pending, or remembered without its round
   v1::Outcome outcome;             // empty likewise
-  std::string warning;             // not empty: e.g. the daemon could not be told of the visit
-  View view;                       // null if the daemon was never heard
+  std::string warning;             // if not empty: e.g. that the visit could not be recorded
+  View view;                       // null if no daemon ever answered
 };
 // *Last.* The daemon refuses this join; `error` says why and what to do.
 struct Refused {
@@ -159,18 +158,18 @@ struct Refused {
 struct Unreachable {
   Error error;
 };
-// *Last.* read_pending failed, or look until its patience was over; the round, if it had joined one, was left.
+// *Last.* read_pending failed, or `look` kept failing for look_patience. The session has left its round, if it had one.
 struct PendingFailed {
   Error error;
 };
-// *Last.* The timeout is over; the round was left.
+// *Last.* The timeout has expired, and the session has left its round.
 struct DeadlineReached {
   WaitsFor waits_for = WaitsFor::kDaemon;
   RoundId round;
-  View view;                     // null if the daemon was never heard
+  View view;                     // null if no daemon ever answered
   std::optional<Error> contact;  // why the daemon is out of reach now, if it is
 };
-// *Last.* Left on request. `told`: the daemon knows; else its lease has to run out.
+// *Last.* Left on request. `told`: the daemon knows; otherwise the lease has to expire.
 struct Stopped {
   int signal = 0;
   bool told = false;
@@ -186,7 +185,7 @@ using Happening =
 
 bool is_last(const Happening& happening);
 
-// What the claim came to.
+// The result of a claim.
 struct Claimed {
   v1::ConfirmRequest::Claim claim = v1::ConfirmRequest::CLAIM_COMPLETE;
   bool fenced = false;
@@ -217,31 +216,32 @@ class Session {
   // The next happening, or nullopt once `until` has come without one. The first call reads what is pending and joins.
   std::optional<Happening> next(BootTime until = BootTime::max());
 
-  // For a caller that waits for a child as well: readable when next(BootClock::now()) may have something to tell. Call
-  // it until it gives nullopt.
+  // Readable when next(BootClock::now()) may return a happening, for a caller that also waits for a child. Then call
+  // next() until it returns nullopt.
   [[nodiscard]] int fd() const;
 
-  // Answers the election that next() told last. PROCEED: run the steps from `from_step` on. STOP: run nothing, go on
-  // with next(). Repeated until `until`, also over a lost contact; an error means that nothing may be run.
+  // Answers the latest Elected. PROCEED: run the steps from `from_step` on. STOP: run nothing, and continue with
+  // next(). Retried until `until`, also across lost connections. After an error, nothing may be run.
   Result<v1::ConfirmResponse> confirm(const Claimed& claimed, BootTime until);
 
-  // Tells how far the run is. Never blocks; the newest wins, older ones that were not sent yet are dropped.
+  // Reports progress. Never blocks; a newer report replaces one that has not been sent.
   void progress(v1::StepProgress step);
 
   // Whether the run must end, and why: a cheap check between statements, or on every turn of a wait for a child.
   enum class MustStop { kNo, kLeaseOver, kTokenLost, kSevered, kRequested };
   [[nodiscard]] MustStop must_stop() const;
 
-  // Delivers how the run ended, over any outage, until `until`; a stop request shortens that to 10 s.
-  // An error (REPORT_NOT_DELIVERED, or one of the daemon) means that the daemon may never learn it from here.
+  // Reports the run's result, retrying until `until`; a stop request shortens that to 10 s. After an error
+  // (REPORT_NOT_DELIVERED, or one from the daemon), the daemon may never learn the result from this process.
   Result<v1::ReportResponse> report(const RunResult& result, BootTime until);
 
-  // Leaves now, bounded by leave_bound. Who only waited is done: next() gives Stopped. An applier says what its stopped
-  // run left in the target: next() then tells the outcome, if it comes before the deadline, or Stopped.
+  // Leaves now, within leave_bound. For a process that was only waiting, next() then returns Stopped. An applier passes
+  // what its stopped run left in the target; next() then returns the outcome if it arrives before the deadline, or
+  // Stopped.
   Result<v1::LeaveResponse> leave(std::string reason, bool session_ended, std::optional<v1::Finding> finding);
 
-  // Acknowledges a FAILED that was told, leaves a round that still waits for this process, and ends the threads.
-  // Bounded by leave_bound. Idempotent.
+  // Acknowledges a reported FAILED, leaves a round that still counts this process, and stops the threads. Bounded by
+  // leave_bound. Idempotent.
   void close();
 
   [[nodiscard]] std::shared_ptr<const v1::Target> view() const;  // newest known; null before the first answer

@@ -1,5 +1,5 @@
-// session_impl.h - what a session is made of: the caller's thread (session.cpp), what the caller does while it applies
-// (session_run.cpp), and the threads that renew, watch and tell progress (session_threads.cpp).
+// session_impl.h - the state of a session, shared by the caller's loop (session.cpp), the applier's calls
+// (session_run.cpp), and the threads that renew, watch and send progress (session_threads.cpp).
 //
 // A member belongs to the caller's thread alone, or to all, under mutex_; each says which. No lock is held during a
 // call to the daemon.
@@ -21,7 +21,7 @@
 
 namespace syzygy {
 
-inline constexpr Duration kRenewDefault{5'000};  // until the daemon has said how often
+inline constexpr Duration kRenewDefault{5'000};  // until the daemon has sent an interval
 
 class Session::Impl {
  public:
@@ -54,10 +54,10 @@ class Session::Impl {
 
   // Where the caller's thread is.
   enum class Phase {
-    kRead,    // what is pending has to be read, and then joined with
+    kRead,    // read what is pending, then join
     kJoin,    // a join is on its way
     kMember,  // joined: the view decides
-    kLook,    // a success was told: does it stand in the caller's own database?
+    kLook,    // verifying a reported success in the caller's database
     kLeft,    // left by the caller: only an outcome is still of interest
   };
 
@@ -78,7 +78,7 @@ class Session::Impl {
   std::optional<Happening> reread();
   Happening stop_waiting(int signal);
   Happening deadline_reached(const View& view, std::optional<Error> contact = std::nullopt);
-  // What was told of a round is what this session ends with: of a success once it was seen.
+  // Ends the session with a round's reported result. A success is verified first.
   std::optional<Happening> told(Ending ending, const View& view, const RoundId& round, std::string warning = {});
   std::optional<Happening> look();
   std::optional<Happening> lacking(const Arrival& arrival);
@@ -90,7 +90,7 @@ class Session::Impl {
   void join_again();
   v1::RequestId next_request();
   BootTime due() const;  // when the caller's thread has something to do by itself
-  bool busy() const {    // it claims or runs: waiting is over for now
+  bool busy() const {    // claiming or running, so the timeout is suspended
     const std::lock_guard lock(mutex_);
     return self_.running != Token{};
   }
@@ -135,8 +135,8 @@ class Session::Impl {
   bool ever_joined_ = false;
   bool stop_told_ = false;
   bool closed_ = false;
-  bool left_told_ = false;    // leave() was heard
-  bool report_lost_ = false;  // a run ended and the daemon does not know: nothing must be said in its place
+  bool left_told_ = false;    // the daemon received leave()
+  bool report_lost_ = false;  // a run's report was not delivered, so close() must not leave in its place
   std::optional<std::uint64_t> to_acknowledge_;
   Pending pending_;
   v1::JoinRequest join_;
@@ -163,7 +163,7 @@ class Session::Impl {
   BootTime look_until_{};
   Backoff look_backoff_{Duration{50}, Duration{1'000}};
   RoundId looked_after_;  // the newest success after which something was missing here
-  bool behind_ = false;   // that was a standby: nobody can apply anything there
+  bool behind_ = false;   // that database is a standby, so this process cannot apply
   View decided_;          // the view that decide() saw last, or the one that the join was answered with
   std::vector<std::string> diverged_told_;
   bool severed_told_ = false;
@@ -178,14 +178,14 @@ class Session::Impl {
   bool confirmed_ = false;  // the running token's claim was answered PROCEED
   bool member_ = false;     // renewals make sense
   View view_;
-  bool fresh_ = false;           // view_ was not told yet
-  View remembered_;              // the newest of the life of the store in which this process saw most
+  bool fresh_ = false;           // view_ has not been returned to the caller yet
+  View remembered_;              // the newest view of the store epoch that got furthest
   std::string own_round_;        // that it was in last
   std::string applier_of_;       // the round of:
   v1::Applier applier_;          // the last that it saw run there
-  bool memory_refused_ = false;  // the daemon knew nothing of this process: it is told everything
+  bool memory_refused_ = false;  // the daemon did not know this process, so the full memory is sent
   std::vector<v1::Event> events_;
-  // What rounds were at odds since decide() looked: whoever came with another plan may be gone before it sees a view.
+  // Divergences since decide() last ran, by round. The other party may leave before decide() sees it in a view.
   std::map<std::string, std::vector<v1::Divergence>> diverged_heard_;
   bool gap_ = false;
   std::map<std::string, std::string> dissolved_why_;  // by round
@@ -196,7 +196,7 @@ class Session::Impl {
   Duration renew_after_ = kRenewDefault;
   bool unknown_to_daemon_ = false;  // a renewal was refused: the daemon does not know this incarnation
   bool token_refused_ = false;      // a renewal said that the running token is not held any more
-  bool severed_ = false;            // a progress call was answered so
+  bool severed_ = false;            // according to the reply to a progress call
   std::optional<Error> renew_lost_;
   std::optional<Error> watch_lost_;
   std::optional<v1::StepProgress> progress_;

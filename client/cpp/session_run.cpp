@@ -14,7 +14,7 @@ constexpr Duration kReportAfterStop{10'000};
 Error not_delivered(const Error& why) {
   Error error = why;
   error.reason = "REPORT_NOT_DELIVERED";
-  error.message = "How the run ended could not be told to the daemon: " + why.message;
+  error.message = "Could not report the result of the run to the daemon: " + why.message;
   return error;
 }
 
@@ -42,7 +42,7 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
   const BootTime sent_at = BootClock::now();
   auto answer = client_->confirm(request, Bound{until, stop_told_ ? nullptr : stop_});
   if (answer) {
-    // Of all attempts the first one's moment: the lease may have been counted from that one.
+    // The time of the first attempt, because the daemon may have counted the lease from that one.
     set_lease(sent_at, answer->lease_left(), nullptr);
     merge(answer->target(), nullptr, false);
   }
@@ -68,12 +68,12 @@ Result<v1::ReportResponse> Session::Impl::report(const RunResult& result, BootTi
     const std::lock_guard lock(mutex_);
     if (self_.running == Token{}) {
       return failure(ErrorCode::kFailedPrecondition, "NOT_ELECTED",
-                     "This process runs nothing: there is nothing to report.");
+                     "This process has no active run: there is nothing to report.");
     }
     request.set_token(self_.running.value);
     request.set_round_id(self_.running_round.value);
     if (const auto known = memory(true)) *request.mutable_memory() = *known;
-    progress_.reset();  // an older word than the report
+    progress_.reset();  // superseded by the report
   }
   *request.mutable_request() = next_request();
   request.set_target(options_.target.value);
@@ -131,7 +131,7 @@ Result<v1::LeaveResponse> Session::Impl::leave(std::string reason, bool session_
   }
   phase_ = Phase::kLeft;
   left_told_ = answer.has_value();
-  // Who only waited is done. A stopped run's round may have an outcome, now or soon: next() tells it.
+  // A process that only waited is done. After a stopped run the round may get an outcome, which next() returns.
   if (!ran) last_ = Stopped{stop_wanted() ? stop_->signal() : 0, answer.has_value()};
   return answer;
 }
@@ -164,7 +164,7 @@ void Session::Impl::close() {
   bool waiting = false;
   {
     const std::lock_guard lock(mutex_);
-    // A run that the caller gave up without a word is not ours to call ended: its lease has to run out.
+    // A run that the caller abandoned without a report may still be active, so its lease has to expire.
     waiting = member_ && self_.running == Token{} && !report_lost_;
   }
   if (join_flight_) waiting = cancel_join();
@@ -172,13 +172,13 @@ void Session::Impl::close() {
     v1::LeaveRequest request;
     *request.mutable_request() = next_request();
     request.set_target(options_.target.value);
-    request.set_reason("the failure was told");
+    request.set_reason("the failure was reported");
     request.set_acknowledge(*to_acknowledge_);
     request.set_party(options_.party.value);
-    // Unheard it is told to the party once more, which is safe: it is only one retry too late.
+    // If this is lost, the party is shown the failure once more. That is safe, and only costs one retry.
     static_cast<void>(client_->leave(request, Bound{plus(BootClock::now(), options_.leave_bound), nullptr}));
   } else if (waiting) {
-    say_goodbye("it waits no longer");
+    say_goodbye("stopped waiting");
   }
   end_threads();
   if (!last_) last_ = Stopped{stop_wanted() ? stop_->signal() : 0, waiting};

@@ -1,4 +1,4 @@
-// session_threads.cpp - what all threads of a session share, and what those do that the caller does not see.
+// session_threads.cpp - a session's shared state and background threads.
 #include "client/cpp/session_impl.h"
 
 #include <algorithm>
@@ -38,7 +38,7 @@ void Session::Impl::merge(const v1::Target& target, const google::protobuf::Repe
       news = !events->empty();
     }
     if (is_newer(view_.get(), target)) {
-      // A store that went back in time may grant a lower token than before; the fence judges it.
+      // A restored store may grant a lower token than before. The fence decides whether it is valid.
       if (view_ != nullptr && view_->epoch() != target.epoch()) self_.dealt = self_.running;
       view_ = std::make_shared<const v1::Target>(target);
       remember();
@@ -58,7 +58,7 @@ void Session::Impl::remember() {
     applier_of_ = own_round_;
     applier_ = round->applier();
   }
-  // Another life of the store replaces what was seen only once it has taken that: till then it has to be told.
+  // A new store epoch replaces the remembered view only once it has caught up. Until then the daemon needs that view.
   const bool another = remembered_ != nullptr && remembered_->epoch() != view_->epoch();
   if (another && (view_->has_resync() || view_->token() < remembered_->token())) return;
   remembered_ = view_;
@@ -210,7 +210,7 @@ void Session::Impl::keep_lease() {
       continue;
     }
 
-    // A try must leave time for another one, at another endpoint, within the lease.
+    // An attempt must leave time within the lease for another one, at another endpoint.
     const auto flight =
         start_flight<v1::RenewResponse>(link(), request, plus(BootClock::now(), patience), lease_waker_);
     await_flight(*flight);
@@ -278,7 +278,7 @@ void Session::Impl::keep_watch(v1::WatchTargetRequest from) {
     const auto on_contact = [&](const Error* lost) { set_contact(&Impl::watch_lost_, lost); };
     auto ended = client_->watch_target(from, on_change, Bound{BootTime::max(), &ending_}, on_contact);
     if (ending_.signal() != 0) return;
-    // A definite refusal (the target is gone, the token is no longer good) may be mended while we wait.
+    // A permanent error (a deleted target, an invalid token) may be fixed during the wait.
     if (!ended) set_contact(&Impl::watch_lost_, &ended.error());
     pause.wait(plus(BootClock::now(), backoff.pause(chance())), ending_.fd());
   }
@@ -308,7 +308,7 @@ void Session::Impl::send_progress() {
       progress_waker_->wait(waiting ? next_at : BootTime::max(), ending_.fd());
       continue;
     }
-    // One try: the next word will be newer.
+    // No retry: the next report supersedes this one.
     const auto flight = start_flight<v1::ProgressResponse>(
         link(), request, plus(BootClock::now(), client_->options().attempt_timeout), progress_waker_);
     bool cancelled = false;

@@ -1,7 +1,7 @@
-// stop.h - how somebody asks a running client to stop: from a signal handler, or from another thread.
+// stop.h - asks a running client to stop, from a signal handler or another thread.
 //
-// request() is async-signal-safe and may be called any number of times. A StopSource outlives everything that it was
-// given to. It is never reset: what is asked to stop stops.
+// request() is async-signal-safe and may be called repeatedly. A StopSource must outlive everything that uses it, and
+// cannot be reset.
 #pragma once
 
 #include <atomic>
@@ -15,11 +15,11 @@ class StopSource {
   StopSource(const StopSource&) = delete;
   StopSource& operator=(const StopSource&) = delete;
 
-  // `signal`: what the process will say it left on (128 + signal); it must not be 0. The first one is kept.
+  // `signal` determines the exit code (128 + signal) and must not be 0. The first one is kept.
   void request(int signal) noexcept;
   // 0 until requested, then the first signal.
   [[nodiscard]] int signal() const noexcept { return signal_.load(std::memory_order_acquire); }
-  // Readable for good once requested.
+  // Stays readable once a stop is requested.
   [[nodiscard]] int fd() const noexcept { return fd_; }
 
  private:

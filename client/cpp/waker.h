@@ -1,9 +1,7 @@
-// waker.h - how a thread of the client sleeps: until a moment of the boot clock, until another thread wakes it, or
-// until a descriptor (a stop request) is readable.
+// waker.h - sleeps until a BootTime, a wake-up from another thread, or a readable descriptor (a stop request).
 //
-// wake() may be called by any thread, before or during a wait: no wake is lost. One thread waits. It looks at the clock
-// at least once a second, since the kernel's own timeouts stand still while the machine is suspended and BootTime does
-// not.
+// One thread waits. Any thread may call wake(), before or during a wait, and no wake-up is lost. A wait checks the
+// clock at least once a second, because the kernel's timeouts pause during suspend and BootTime does not.
 #pragma once
 
 #include "client/cpp/boot_clock.h"
@@ -19,7 +17,7 @@ class Waker {
 
   void wake() noexcept;
   void clear() noexcept;
-  // True: woken (which is taken back), or `other` is readable. False: `until` has come.
+  // True if it was woken (which consumes the wake-up) or `other` is readable; false at `until`.
   bool wait(BootTime until, int other = -1) noexcept;
   [[nodiscard]] int fd() const noexcept { return fd_; }
 

@@ -288,7 +288,7 @@ TEST(Files, WhatIsWrongWithThemIsSaid) {
            {"", "is empty"},
            {" \n\n", "is empty"},
            {"three\nwhole\nlines", "line breaks"},
-           {"caf\xc3\xa9", "not ASCII"},
+           {"caf\xc3\xa9", "non-ASCII"},
            {std::string("a\0b", 3), "NUL bytes"},
            {std::string(9'000, 'x'), "larger than 8 KiB"},
        }) {

@@ -36,14 +36,14 @@ TEST(Endpoints, RefusedWithTheReason) {
            {"a:65536", "from 1 to 65535"},
            {"a:", "from 1 to 65535"},
            {"a:1x", "from 1 to 65535"},
-           {"::1", "stands in brackets"},
+           {"::1", "must be in brackets"},
            {"[::1", "not closed"},
            {"[::1]x", "only a port"},
            {"[a]:1", "for IPv6"},
            {":1", "no host"},
-           {"a b:1", "not a name"},
-           {std::string("a\0b:1", 5), "not a name"},
-           {std::string(254, 'a'), "not a name"},
+           {"a b:1", "host name is invalid"},
+           {std::string("a\0b:1", 5), "host name is invalid"},
+           {std::string(254, 'a'), "host name is invalid"},
        }) {
     const auto got = parse_endpoints(given);
     ASSERT_FALSE(got) << given;

@@ -158,9 +158,9 @@ TEST(NextMove, SettlingAnotherRoundComesFirstAndKeepsTheOwnPlace) {
 }
 
 TEST(NextMove, OfARunningApplier) {
-  const Move lost5 = moves::Stop{moves::Stop::Why::kTokenLost, "the right to apply under token 5 is gone"};
+  const Move lost5 = moves::Stop{moves::Stop::Why::kTokenLost, "token 5 is no longer valid"};
   const Move over5 =
-      moves::Stop{moves::Stop::Why::kTokenLost, "the lease of token 5 is over, and the round is being recovered"};
+      moves::Stop{moves::Stop::Why::kTokenLost, "the lease of token 5 has expired, and the round is being recovered"};
   const Move sever = moves::Stop{moves::Stop::Why::kSevered, "wrong release"};
   struct Row {
     const char* what;

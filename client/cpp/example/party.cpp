@@ -1,7 +1,7 @@
-// party DAEMON TARGET PARTY: joins a round of two, says who has come until both have, and leaves.
+// party DAEMON TARGET PARTY: joins a round of two, prints its members until both have joined, and leaves.
 //
-// The three calls are the API's own (syzygy/v1/syzygy.proto), which any language can make. A program that also applies
-// something lets syzygy::Session drive it: leases, elections and lost connections are its business then.
+// The three calls come straight from the API (syzygy/v1/syzygy.proto) and work in any language. A program that applies
+// migrations should use syzygy::Session, which handles leases, elections and lost connections.
 #include <syzygy/client.h>
 
 #include <iostream>
@@ -27,11 +27,11 @@ int main(int argc, char** argv) {
 
   syzygy::v1::JoinRequest join;
   *join.mutable_request() =
-      syzygy::fresh_request();  // the same for as long as this process lives, its sequence rising with each call
+      syzygy::fresh_request();  // keep the incarnation for the whole process, and increment the sequence
   join.set_target(argv[2]);
   join.set_party(argv[3]);
   join.mutable_quorum()->set_parties(2);
-  join.set_voter_only(true);  // this one only looks: nobody elects it
+  join.set_voter_only(true);  // never elected as the applier
   auto* step = join.mutable_plan()->add_steps();
   join.mutable_plan()->set_stage(syzygy::v1::STAGE_ALL);
   step->set_id("0001_example");
@@ -41,7 +41,7 @@ int main(int argc, char** argv) {
   const auto joined = (*client)->join(join, bound);
   if (!joined) return give_up(joined.error());
 
-  syzygy::v1::WatchTargetRequest watch;  // from the state that the join has told
+  syzygy::v1::WatchTargetRequest watch;  // starts at the state that the join returned
   watch.set_target(argv[2]);
   watch.set_epoch(joined->target().epoch());
   watch.set_revision(joined->target().revision() - 1);
@@ -50,7 +50,7 @@ int main(int argc, char** argv) {
       if (round.id() != joined->round_id()) continue;
       for (const auto& member : round.members()) std::cout << member.party() << ' ';
       std::cout << "came" << std::endl;
-      return round.members_size() < 2;  // one that has left again is still listed
+      return round.members_size() < 2;  // a member that has left is still listed
     }
     return true;
   };
