@@ -271,7 +271,7 @@ def _refusal(endpoint: Endpoint, response: http.client.HTTPResponse, text: bytes
     if status in (502, 503, 504) or after is not None:
         return Trouble(detail, min(after or 0.0, 60.0))
     if status in (401, 403) and not token:
-        detail += f". Name a token by {token_setting}"
+        detail += f". Set a token file with {token_setting}"
     if not known and status not in (401, 403):
         detail += ", with no explanation. Is this the HTTP address of a Syzygy daemon?"
     return Refused(f"{endpoint}: {detail}", reason, status)

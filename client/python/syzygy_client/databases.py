@@ -176,9 +176,9 @@ class Database:
         """Could it be taken? Inside a transaction it stays so until its end."""
         raise NotImplementedError
 
-    def blocker(self) -> Tuple[int, str]:
-        """Who holds the fence's row or the step lock: a session to end, or 0, and its name for people."""
-        return 0, "another process"
+    def blocker(self) -> Tuple[int, str, str]:
+        """The holder of the fence row or step lock: a pid to terminate (or 0), its role if known, and a description of its session."""
+        return 0, "", "another process"
 
     def terminate(self, pid: int) -> None:
         """Ends that session, if this role may."""
@@ -390,7 +390,7 @@ class Postgres(Database):
         call = "pg_try_advisory_xact_lock" if exclusive else "pg_try_advisory_xact_lock_shared"
         return bool(self.execute(f"select pg_catalog.{call}(%s::bigint)", [self._step_key])[0][0])
 
-    def blocker(self) -> Tuple[int, str]:
+    def blocker(self) -> Tuple[int, str, str]:
         fence = f"{self.names()['schema']}fence"
         rows = self.execute(
             "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
@@ -403,12 +403,12 @@ class Postgres(Database):
             [self.application, self._step_key, self._step_key],
         )
         if not rows:
-            return 0, ""
+            return 0, "", ""
         pid, name, state, break_glass = rows[0]
         about = ", ".join(part for part in (name or "no application_name", state) if part)
         if break_glass:  # an operator asked for it by name, and only another one ends it
-            return 0, f"a break-glass run: session {pid} ({about})"
-        return int(pid), f"the old applier: session {pid} ({about})"
+            return 0, "a break-glass run", f"session {pid} ({about})"
+        return int(pid), "the old applier", f"session {pid} ({about})"
 
     def terminate(self, pid: int) -> None:
         try:

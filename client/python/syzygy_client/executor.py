@@ -19,6 +19,7 @@ from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable
 from .lock_wait import LockNotGranted, LockWait, StartOver
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
+from .progress import RECONNECTING, Progress
 from .settings import RoundSettings
 from .step_guard import StepGuard
 
@@ -31,7 +32,7 @@ except ImportError:  # without django-syzygy nobody says a stage
 LOSSES_MAX = 5  # connections that one migration may cost: it may be what ends them
 POLL_SECONDS = 0.25
 SETTLE_SECONDS = 600.0  # for a server that is away to come back
-WAITING = "waiting for another process that migrates"
+WAITING = Progress("waiting for another process to finish migrating")
 
 DjangoPlan = List[Tuple[Migration, bool]]
 
@@ -118,7 +119,7 @@ class Run:
         claim: Optional[Claim],
         who: str,
         settings: RoundSettings,
-        tell: Callable[[int, str, str], None],
+        tell: Callable[[int, str, Progress], None],
         warn: Callable[[str], None],
     ) -> None:
         self._target, self._claim, self._who, self._settings = target, claim, who, settings
@@ -174,7 +175,7 @@ class Run:
             raise Changed(f"{migration} is not in the plan, because the database changed after planning")
         index, step = known
         self.at = step.id
-        self._tell(index, step.id, "")
+        self._tell(index, step.id, Progress())
         atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
         repeatable = fake or (atomic and is_repeatable(migration))
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
@@ -197,7 +198,10 @@ class Run:
             except (DatabaseError, InterfaceError) as error:
                 if self._target.is_lost(error):
                     losses += 1
-                    if self._recover(step, guard, error, repeatable, losses):
+                    self._tell(index, step.id, Progress(kind=RECONNECTING))
+                    committed = self._recover(step, guard, error, repeatable, losses)
+                    self._tell(index, step.id, Progress())
+                    if committed:
                         state = skip(_without_apps(before))
                         break
                 elif is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
@@ -222,9 +226,10 @@ class Run:
         if not isinstance(db, Postgres) or not settings.lock_timeout:
             return None
 
-        def tell(note: str) -> None:
-            self._tell(index, step.id, note)
-            self._warn(f"{step.id}: {note}")
+        def tell(progress: Progress) -> None:
+            self._tell(index, step.id, progress)
+            if progress.note:
+                self._warn(f"{step.id}: {progress.note}")
 
         expected = expected_locks(migration, step.direction == DOWN, state, db.connection) if atomic else []
         return LockWait(db, settings.lock_timeout, settings.lock_patience, expected, repeatable, tell)
@@ -246,7 +251,7 @@ class Run:
     def _recover(self, step: Step, guard: StepGuard, error: Exception, repeatable: bool, losses: int) -> bool:
         """After a lost connection. True: the migration was committed. False: it was rolled back, and may run again."""
         if guard.marked:
-            raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: nobody knows how far it came") from error
+            raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: it may be partly applied") from error
         if losses > LOSSES_MAX:
             raise error
         self._warn(f"the connection to the database was lost during {step.id}; checking whether it was committed")

@@ -20,6 +20,7 @@ from .databases import SERIALIZATION_FAILURE, Database, database_of, is_lock_tim
 from .errors import RoundEnded, SyzygyError
 from .ledger import LAYOUT, Ledger
 from .plan import UP, Step
+from .progress import LOCK_WAIT, Progress
 from .rules import EXIT_DATABASE, EXIT_DISAGREE
 
 POLL_SECONDS = 0.25
@@ -78,7 +79,7 @@ class Refused:
 class Target:
     """One database, behind one of Django's connections. `names` says what Django records for a step (a squashed one stands for several)."""
 
-    def __init__(self, database: Database, target: str, names: Names, say: Callable[[str], None]) -> None:
+    def __init__(self, database: Database, target: str, names: Names, say: Callable[[Progress], None]) -> None:
         self._db = database
         self._ledger = Ledger(database)
         self._target = target
@@ -88,7 +89,7 @@ class Target:
 
     @classmethod
     def of(
-        cls, connection: BaseDatabaseWrapper, application: str, target: str, names: Names, say: Callable[[str], None]
+        cls, connection: BaseDatabaseWrapper, application: str, target: str, names: Names, say: Callable[[Progress], None]
     ) -> "Optional[Target]":
         """None where no fence can stand."""
         database = database_of(connection, application)
@@ -225,13 +226,13 @@ class Target:
             return fence.claim
 
     def _tell_blocked(self, terminate: bool) -> None:
-        pid, who = self._db.blocker()
-        if not who:
+        pid, who, session = self._db.blocker()
+        if not session:
             return  # another claimer's own poll: no news for anybody
-        text = f"blocked by {who}"
+        text = f"blocked by {who}: {session}" if who else f"blocked by {session}"
         if text != self._told:
             self._told = text
-            self._say(text)
+            self._say(Progress(text, LOCK_WAIT, pid, session))
         if terminate and pid:
             self._db.terminate(pid)
 

@@ -66,8 +66,8 @@ class Ledger:
             self._run("begin anew", minted)
             self.write_claim(Claim(), Claim())  # nobody can have claimed here
             self._run("forget tokens")
-            detail = f"a copy, a restored dump, or moved to another server: of the target {fence.target or 'without a name'}, id {fence.id}; from now on id {minted}"
-            self._run("audit", "copied", "", detail, "syzygy", "found when it was prepared", str(fence.claim.token))
+            detail = f"copied, restored or moved from the target {fence.target or 'without a name'}, id {fence.id}; new id {minted}"
+            self._run("audit", "copied", "", detail, "syzygy", "detected while preparing the fence", str(fence.claim.token))
 
     def id(self) -> str:
         """ "" where the row of this application is missing."""

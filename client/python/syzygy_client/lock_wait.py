@@ -16,13 +16,14 @@ from django.db.utils import DatabaseError, OperationalError
 
 from .daemon import printable
 from .databases import ABORTED, IDLE, Postgres, is_lock_timeout, tightened
+from .progress import LOCK_WAIT, Progress
 from .sql_files import read_statements
 from .statements import controls_transaction, handles_errors
 from .table_locks import ACCESS_EXCLUSIVE, CONFLICTS, Approach, TableLock, table_locks
 
 BRIEF_PAUSES = (0.01, 0.25)  # seconds between attempts, growing: after a short wait in the queue,
 LONG_PAUSES = (0.1, 5.0)  # and after a whole lock timeout
-TELL_EVERY_SECONDS = 60.0
+TELL_EVERY_SECONDS = (10.0, 60.0)  # growing; the daemon escalates a wait that is reported as 10 s or longer
 
 _SQL = read_statements("locks.sql")
 _HOLDERS = _SQL["holders"].format_map(_SQL).replace("$1", "%s")
@@ -74,7 +75,13 @@ class LockWait:
     which is better than waiting while it holds other locks. `timeout` and `patience` are seconds; a patience of 0 has no end."""
 
     def __init__(
-        self, db: Postgres, timeout: float, patience: float, expected: Sequence[TableLock], repeatable: bool, tell: Callable[[str], None]
+        self,
+        db: Postgres,
+        timeout: float,
+        patience: float,
+        expected: Sequence[TableLock],
+        repeatable: bool,
+        tell: Callable[[Progress], None],
     ) -> None:
         self._db, self._patience, self._tell = db, patience, tell
         self._timeout = max(round(timeout * 1000), 1)
@@ -84,6 +91,7 @@ class LockWait:
         self._blocking = False  # this transaction may hold a strong lock
         self._worked = 0.0  # seconds of statements in this attempt
         self._search_path = ""
+        self._wait_reported = False
         self._begin_wait()
 
     @cached_property
@@ -104,6 +112,7 @@ class LockWait:
         self._rest()
         if self._expected and self._may_look:
             self._until_free(self._expected, in_attempt=False)
+        self._report_running()
 
     def timed_out(self, error: BaseException) -> None:
         """After a repeatable migration was rolled back for the lock timeout of a statement that :meth:`run` did not limit."""
@@ -159,6 +168,7 @@ class LockWait:
             # A look would prolong the locks already held, and starting over costs little.
             if visible and not (self._blocking and self.repeatable and self._worked * 1000 < self._timeout):
                 self._until_free(self._expected if self.repeatable else locks, in_attempt=True)
+            self._report_running()
             wait = self._wait if visible else self._timeout
             try:
                 return self._attempt(wait, execute)
@@ -171,6 +181,7 @@ class LockWait:
                 if wait == self._timeout and not self.repeatable and self._may_be_deadlocked(locks):
                     break
                 self._rest()
+        self._report_running()
         return execute()
 
     def _may_be_deadlocked(self, locks: Sequence[TableLock]) -> bool:
@@ -231,13 +242,25 @@ class LockWait:
 
     def _report(self, holders: Sequence[Holder]) -> None:
         first = holders[0]
-        if self._told[0] == first.transaction and self._endured < self._told[1] + TELL_EVERY_SECONDS:
+        shortest, longest = TELL_EVERY_SECONDS
+        if self._told[0] == first.transaction and self._endured < self._told[1] + min(max(self._told[1], shortest), longest):
             return
         self._told = (first.transaction, self._endured)
         others = f" and {len(holders) - 1} more" if len(holders) > 1 else ""
-        self._tell(f"waiting for a lock on {printable(first.table)}, held by {first}{others}")
+        self._report_wait(f"waiting for a lock on {printable(first.table)}, held by {first}{others}", first)
         if first.autovacuum:
             self._displace_autovacuum(first.table)
+
+    def _report_wait(self, note: str, holder: Optional[Holder], retry_in: float = 0.0) -> None:
+        pid, blocker = (holder.pid, str(holder)) if holder else (0, "")
+        self._wait_reported = True
+        self._tell(Progress(note, LOCK_WAIT, pid, blocker, self._refusals, retry_in, self._endured))
+
+    def _report_running(self) -> None:
+        """Otherwise the daemon would keep naming a blocker while the statement runs."""
+        if self._wait_reported:
+            self._wait_reported = False
+            self._tell(Progress())
 
     def _displace_autovacuum(self, table: str) -> None:
         """Autovacuum yields to a session that has waited for deadlock_timeout. No query waits behind a request for this mode."""
@@ -259,10 +282,11 @@ class LockWait:
         self._endured += wait / 1000
         if self._out_of_patience():
             self._check_patience(self._holders(locks) if locks and self._may_look else (), error)
-        if wait == self._timeout:
-            self._tell(f"a lock was not given within {wait} ms; trying again")
         shortest, longest = LONG_PAUSES if wait == self._timeout else BRIEF_PAUSES
         self._pause = min(shortest * 2 ** min(self._refusals - 1, 10), longest) * random.uniform(0.5, 1.0)
+        if wait == self._timeout:
+            retry = f"attempt {self._refusals + 1} in {round(self._pause * 1000)} ms"
+            self._report_wait(f"timed out after {wait} ms waiting for a lock; {retry}", None, self._pause)
         self._endured += self._pause
 
     def _rest(self) -> None:

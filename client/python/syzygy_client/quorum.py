@@ -110,7 +110,7 @@ class SyzygyQuorum(QuorumBase):
             entry = replace(entry, answer=answer)
             self._remember(namespace, entry)
         if entry.answer.state == SEVERED:
-            why = f"the quorum at {entry.barrier} was given up: {entry.answer.reason or 'no reason was given'}"
+            why = f"the quorum at {entry.barrier} was abandoned: {entry.answer.reason or 'no reason was given'}"
             log.warning("%s", why)  # django-syzygy does not pass it on
             raise QuorumDisolved(why)
         return entry.answer.state == OPEN

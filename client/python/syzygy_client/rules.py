@@ -112,7 +112,7 @@ def _end_of_run(view: Message, me: Self) -> Optional[Stop]:
     if gone or (state_of(one) == RECOVERING and not me.fenced):
         return Stop(f"token {me.running} is no longer valid")
     if one.get("severReason"):
-        return Stop(f"the round was severed: {printable(str(one['severReason']))}")
+        return Stop(f"the round was aborted: {printable(str(one['severReason']))}")
     return None
 
 
@@ -170,17 +170,17 @@ def round_line(view: Message, one: Message) -> str:
             + (f"; {printable(note)}" if note else "")
         )
     if state == APPLYING:
-        return f"{party} applies{_step(one)}" + (f"; severed ({printable(one['severReason'])})" if one.get("severReason") else "")
+        return f"{party} applies{_step(one)}" + (f"; aborted ({printable(one['severReason'])})" if one.get("severReason") else "")
     if state == RECOVERING:
         return f"recovering: {printable(one.get('waitsFor') or 'the applier was lost')}"
     return outcome_line(one)
 
 
 def votes_line(one: Message) -> str:
-    """ "1 of 3: eu-west is through, us-east and ap-south are missing" """
+    """ "1 of 3: eu-west has voted, us-east and ap-south are missing" """
     here = [printable(str(m.get("party"))) for m in one.get("members", []) if m.get("standing") == "STANDING_COUNTED"]
     needed, present = number(one.get("quorum") or {}, "parties"), number(one, "present")
-    line = f"{present} of {needed}" + (f": {_listed(here)} {'is' if len(here) == 1 else 'are'} through" if here else "")
+    line = f"{present} of {needed}" + (f": {_listed(here)} {'has' if len(here) == 1 else 'have'} voted" if here else "")
     if present >= needed and not one.get("missing"):
         return line + (f"; {printable(one['waitsFor'])}" if one.get("waitsFor") else "")
     lacks = max(needed - present, 0)
@@ -220,12 +220,12 @@ def _gathering(view: Message, one: Message) -> str:
             f"; plan differs from {', '.join(map(printable, other.get('otherParties', [])))}: {printable(other.get('firstDifference', ''))}"
         )
     visitors = [
-        printable(str(v.get("party"))) + (f" (knows up to {printable(v['lastStep'])})" if v.get("lastStep") else "")
+        printable(str(v.get("party"))) + (f" (last migration {printable(v['lastStep'])})" if v.get("lastStep") else "")
         for v in view.get("visits", [])
         if v.get("party") not in here and str(v.get("at", "")) >= str(one.get("openedAt", ""))
     ]
     if visitors:
-        line += f"; came with nothing pending: {', '.join(visitors)}"
+        line += f"; ran with nothing pending: {', '.join(visitors)}"
     return line + (f"; waits: {printable(one['waitsFor'])}" if one.get("waitsFor") else "")
 
 
@@ -269,7 +269,7 @@ def finished(view: Message, finish: Finish, target: str, why_dissolved: str = ""
     if finish.state == FAILED:
         return (EXIT_SEVERED if one.get("severReason") else EXIT_FAILED), outcome_line(one)
     if finish.state == DISSOLVED:
-        return EXIT_SEVERED, f"severed while it gathered{': ' + printable(why_dissolved) if why_dissolved else ''}"
+        return EXIT_SEVERED, f"aborted while waiting for the quorum{': ' + printable(why_dissolved) if why_dissolved else ''}"
     return EXIT_INDETERMINATE, f'{outcome_line(one)}; next: syzygy resolve --target {target} --database URL --reason "..."'
 
 

@@ -20,6 +20,7 @@ class Finding(NamedTuple):
     message: str
     line: int
     file: str = ""
+    hashed: str = ""  # as in lint.report.Finding
 
 
 def look_at(operation: Any) -> List[Finding]:
@@ -74,15 +75,16 @@ def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[s
     named = [argument.arg for argument in tree.args.args[inspect.ismethod(function) :]]
     usual = len(named) >= 2 and named[0] in ("apps", "_apps") and named[1] in ("schema_editor", "_schema_editor")
     if outermost and name != "noop" and partial is function and not usual:
-        yield Finding("python-arguments", "note", f"{name}() should take (apps, schema_editor), as every reader expects", first, file)
+        message = f"{name}() should take (apps, schema_editor)"
+        yield Finding("python-arguments", "note", message, first, file, hashed=f"{message}, as every reader expects")
     yield from (one._replace(line=first + one.line - 1, file=file) for one in _models(tree, name, function))
     for node in ast.walk(tree):
         if isinstance(node, ast.Assign) and len(node.targets) == 1 and isinstance(node.targets[0], ast.Name):
             model = _model_asked_for(node.value)
             if model and model.replace("_", "").lower() != node.targets[0].id.replace("_", "").lower():
-                yield Finding(
-                    "model-variable", "note", f"{name}() calls the model {model} {node.targets[0].id}", first + node.lineno - 1, file
-                )
+                variable, line = node.targets[0].id, first + node.lineno - 1
+                message = f"{name}() assigns the model {model} to a variable named {variable}"
+                yield Finding("model-variable", "note", message, line, file, hashed=f"{name}() calls the model {model} {variable}")
         if isinstance(node, ast.Call) and (sql := _executed_sql(node, function)):
             yield Finding("sql-in-python", "warning", f"{name}() executes SQL that is not checked: {sql}", first + node.lineno - 1, file)
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):  # what it calls in the same file
@@ -110,9 +112,10 @@ def _imported(function: str, model: str, line: int, file: str = "") -> Finding:
     return Finding(
         "imported-model",
         "error",
-        f"{function}() uses the model {model} as it is today, and the migration runs with the tables of its own time",
+        f"{function}() uses the model {model} as imported, instead of its historical version from apps.get_model()",
         line,
         file,
+        hashed=f"{function}() uses the model {model} as it is today, and the migration runs with the tables of its own time",
     )
 
 

@@ -18,6 +18,7 @@ from . import rules
 from .daemon import BACKOFF_SECONDS, Daemon, Message, Trouble, printable, segment
 from .errors import Refused, RoundEnded, SyzygyError, Unavailable
 from .plan import Plan
+from .progress import UNTYPED_FIELDS, Progress
 
 REREAD_SECONDS = 30.0  # how often a waiting process looks whether its plan is still what is pending
 WATCH_SECONDS = 5.0  # that one request waits for news
@@ -104,6 +105,7 @@ class Session:
         self._at_odds = ""  # the last that was heard of another plan: who held it may have left since
         self._looked = False  # after a success, and steps were missing here
         self._joined = False
+        self._typed_progress = True  # until a daemon rejects it; belongs to the other thread
 
         self._lock = threading.Condition()  # guards what follows
         self.me = rules.Self(uuid.uuid4().hex)
@@ -225,7 +227,7 @@ class Session:
             self._say(notice)
         view = self._view or {}
         if "voteFor" in self._about and self._member and rules.knows_no_votes(view, self.me):
-            self.leave("this daemon knows no votes")
+            self.leave("the daemon does not support votes")
             raise SyzygyError(VOTES_UNKNOWN)
         if verdict == "VERDICT_DONE":
             return Applied(f"voted, {rules.votes_line(rules.find_round(view, round_id) or {})}", voted=True)
@@ -293,7 +295,7 @@ class Session:
     def _give_up(self, view: Optional[Message], reached: bool = True) -> None:
         code = rules.deadline(view, self.me.round, reached)
         one = rules.find_round(view or {}, self.me.round)
-        text = f"gave up after {self._timeout:g} s" + (f": {rules.round_line(view or {}, one)}" if one else "")
+        text = f"timed out after {self._timeout:g} s" + (f": {rules.round_line(view or {}, one)}" if one else "")
         if code == rules.EXIT_NO_QUORUM and self._at_odds:
             code, text = rules.EXIT_DISAGREE, f"{text}; before that: {self._at_odds}"
         if code == rules.EXIT_INDETERMINATE:
@@ -304,7 +306,7 @@ class Session:
             text += "; no daemon answers"
         if "voteFor" in self._about and code in (rules.EXIT_GATE, rules.EXIT_NO_QUORUM):
             text += ". The vote is recorded; rerun this command later to apply the migrations"
-        self.leave("its time to wait is over")
+        self.leave("timed out")
         raise RoundEnded(text, code)
 
     def _gathers(self, view: Message) -> bool:
@@ -359,10 +361,10 @@ class Session:
             self.me.running = 0
             return None
 
-    def progress(self, index: int, count: int, step: str, note: str = "") -> None:
+    def progress(self, index: int, count: int, step: str, progress: Progress) -> None:
         """Never blocks: the newest word is told by the other thread."""
         with self._lock:
-            self._progress = {"stepIndex": index, "stepCount": count, "stepId": step, "note": note}
+            self._progress = {"stepIndex": index, "stepCount": count, "stepId": step, **progress.to_json()}
             self._lock.notify_all()
 
     def report(self, result: str, **more: object) -> None:
@@ -401,7 +403,7 @@ class Session:
             body = {
                 "request": self._request(),
                 "party": self._party,
-                "reason": "the failure was told",
+                "reason": "the failure was reported",
                 "acknowledge": str(self._acknowledge),
             }
             self._acknowledge = 0
@@ -410,7 +412,7 @@ class Session:
             except (Trouble, SyzygyError):
                 pass  # then it is told once more, which is safe
         elif self._member:
-            self.leave("it waits no longer")
+            self.leave("stopped waiting")
         with self._lock:
             self._closed = True
             self._lock.notify_all()
@@ -459,13 +461,8 @@ class Session:
                 renew: Message = {"incarnation": self.me.incarnation, "token": str(token), "memory": self._memory.tell(with_round=False)}
                 due = self._member and now() >= self._renew_at
             stop = ""
-            if progress and token:
-                body = {"roundId": running_round, "incarnation": self.me.incarnation, "token": str(token), "progress": progress}
-                try:
-                    if self._daemon.ask(f"{self._base}/progress", body, patience=2.0)[1].get("severed"):
-                        stop = "the round was severed"
-                except (Trouble, SyzygyError):
-                    pass  # the next word will be newer
+            if progress and token and self._send_progress(running_round, token, progress):
+                stop = "the round was aborted"
             if due:
                 pause, told = self._renew(renew, token, pause)
                 stop = stop or told
@@ -473,6 +470,19 @@ class Session:
                 runs = self._confirmed and token != 0 and token == self.me.running
             if stop and runs:
                 self._interrupt(stop)
+
+    def _send_progress(self, round_id: str, token: int, progress: Message) -> bool:
+        """True if the round was aborted. A failure is not retried, because the next report supersedes this one."""
+        if not self._typed_progress:
+            progress = {name: progress[name] for name in UNTYPED_FIELDS}
+        body = {"roundId": round_id, "incarnation": self.me.incarnation, "token": str(token), "progress": progress}
+        try:
+            return bool(self._daemon.ask(f"{self._base}/progress", body, patience=2.0)[1].get("severed"))
+        except (Trouble, SyzygyError) as error:
+            if not (self._typed_progress and isinstance(error, Refused) and error.status == 400):
+                return False
+        self._typed_progress = False  # older daemons reject unknown fields
+        return self._send_progress(round_id, token, progress)
 
     def _renew(self, body: Message, token: int, pause: float) -> Tuple[float, str]:
         """The pause before the next try, and why the run must stop, if it must."""

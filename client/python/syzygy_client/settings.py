@@ -283,7 +283,7 @@ def _endpoint(named: str, url: str) -> Endpoint:
         parts = urlsplit(url)
         port = parts.port
     except ValueError as error:
-        raise ConfigurationError(f"{named}: {url!r} is no address: {error}") from None
+        raise ConfigurationError(f"{named}: {url!r} is not a valid address: {error}") from None
     if parts.scheme not in ("http", "https") or not parts.hostname:
         raise ConfigurationError(f"{named}: {url!r} is not a valid address; expected one like {DEFAULT_URL} or https://syzygy.example:7410")
     if port == 0:

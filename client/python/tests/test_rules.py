@@ -76,14 +76,14 @@ class WordsTest(unittest.TestCase):
         gathering = one("GATHERING", "us", "eu", openedAt="2026-01-02")
         visits = [{"party": "ap", "at": "2026-01-03", "lastStep": "shop.0001_initial"}, {"party": "sa", "at": "2026-01-01"}]
         said = rules.round_line(view(gathering, visits=visits), gathering)
-        self.assertEqual(said, "2 of 3 here: eu, us; missing 1; came with nothing pending: ap (knows up to shop.0001_initial)")
+        self.assertEqual(said, "2 of 3 here: eu, us; missing 1; ran with nothing pending: ap (last migration shop.0001_initial)")
 
     def test_who_is_through(self) -> None:
         voted = one("GATHERING", "eu", cause={"missing": ["us", "ap"]})
-        self.assertEqual(rules.votes_line(voted), "1 of 3: eu is through, us and ap are missing")
-        self.assertEqual(rules.votes_line(one("GATHERING", "eu", "us")), "2 of 3: eu and us are through, 1 is missing")
+        self.assertEqual(rules.votes_line(voted), "1 of 3: eu has voted, us and ap are missing")
+        self.assertEqual(rules.votes_line(one("GATHERING", "eu", "us")), "2 of 3: eu and us have voted, 1 is missing")
         self.assertEqual(
-            rules.votes_line(one("GATHERING", "eu", "us", "ap", waitsFor="v41 runs")), "3 of 3: eu, us and ap are through; v41 runs"
+            rules.votes_line(one("GATHERING", "eu", "us", "ap", waitsFor="v41 runs")), "3 of 3: eu, us and ap have voted; v41 runs"
         )
 
     def test_a_daemon_that_knows_no_votes(self) -> None:

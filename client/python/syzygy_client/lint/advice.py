@@ -68,7 +68,7 @@ OWN: Dict[str, Rule] = {
     ),
     "python-under-lock": Rule(
         "blocks", "error",
-        "The lock is held until the transaction ends: not even a SELECT of that table gets through while the Python code runs.",
+        "The lock is held until the transaction ends: even a SELECT on that table is blocked while the Python code runs.",
         "Move the RunPython to a separate migration.",
     ),
     "state-only-removal": Rule(
@@ -85,7 +85,7 @@ OWN: Dict[str, Rule] = {
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),
     "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
-    "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Look at it yourself."),
+    "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Review the operation manually."),
     "bad-ignore": Rule("cannot work", "error", "A suppression without a reason has no effect.", "# syzygy:ignore RULE because …"),
     "unused-ignore": Rule("cannot work", "note", "It could hide a future finding on this line.", "Remove the comment, or move it to the operation it is for."),
 }  # fmt: skip

@@ -23,11 +23,11 @@ class Invalid(ValueError):
 
 def add_shared(parser: ArgumentParser) -> None:
     """What `makemigrations --lint` has, too."""
-    parser.add_argument("--database", help="Whose SQL is looked at. [default]")
-    parser.add_argument("--exclude-migration-tests", nargs="*", metavar="RULE", help="Rules that are off.")
-    parser.add_argument("--warnings-as-errors", nargs="*", metavar="RULE", help="For these rules, or for all.")
+    parser.add_argument("--database", help="The database alias to generate SQL for. [default]")
+    parser.add_argument("--exclude-migration-tests", nargs="*", metavar="RULE", help="Disable these rules.")
+    parser.add_argument("--warnings-as-errors", nargs="*", metavar="RULE", help="Treat warnings as errors (all, or of these rules).")
     parser.add_argument(
-        "--severity", action="append", default=[], metavar="RULE=off|note|warning|error", help="Over [lint.severity] in syzygy.toml."
+        "--severity", action="append", default=[], metavar="RULE=off|note|warning|error", help="Overrides [lint.severity] in syzygy.toml."
     )
     parser.add_argument(
         "--syzygy",
@@ -44,7 +44,7 @@ def add_shared(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--sql-analyser", choices=("postgresql", "sqlite"), help="The SQL dialect. [that of the database]")
     parser.add_argument("--ignore-sqlmigrate-errors", action="store_true", help="Do not report operations whose SQL cannot be generated.")
-    parser.add_argument("--ignore-initial-migrations", action="store_true", help="No initial migrations.")
+    parser.add_argument("--ignore-initial-migrations", action="store_true", help="Skip initial migrations.")
 
 
 def add_selection(parser: ArgumentParser) -> None:
@@ -63,16 +63,18 @@ def add_selection(parser: ArgumentParser) -> None:
         action="store_true",
         help="Only unapplied migrations.",
     )
-    applied.add_argument("--applied", "--applied-migrations", dest="applied_migrations", action="store_true", help="Only what it has.")
+    applied.add_argument(
+        "--applied", "--applied-migrations", dest="applied_migrations", action="store_true", help="Only applied migrations."
+    )
     apps = parser.add_mutually_exclusive_group()
-    apps.add_argument("--include-apps", nargs="*", metavar="APP", help="Only these.")
-    apps.add_argument("--exclude-apps", nargs="*", metavar="APP", help="All others.")
+    apps.add_argument("--include-apps", nargs="*", metavar="APP", help="Only these apps.")
+    apps.add_argument("--exclude-apps", nargs="*", metavar="APP", help="Skip these apps.")
     parser.add_argument("--include-name", nargs="*", metavar="NAME", help="Only migrations of exactly these names.")
-    parser.add_argument("--ignore-name", nargs="*", metavar="NAME", help="All others.")
+    parser.add_argument("--ignore-name", nargs="*", metavar="NAME", help="Skip migrations of exactly these names.")
     parser.add_argument("--include-name-contains", metavar="TEXT", help="Only migrations with this in their name.")
-    parser.add_argument("--ignore-name-contains", metavar="TEXT", help="All others.")
+    parser.add_argument("--ignore-name-contains", metavar="TEXT", help="Skip migrations with this in their name.")
     parser.add_argument("--include-migrations-from", metavar="FILE", help="Only migrations listed in this file, one path per line.")
-    parser.add_argument("--project-root-path", metavar="DIR", help="Where git is asked. [here]")
+    parser.add_argument("--project-root-path", metavar="DIR", help="The directory in which to run git. [the current one]")
     parser.add_argument("--third-party", action="store_true", help="Also migrations of apps that are installed as packages.")
     cache = parser.add_mutually_exclusive_group()
     cache.add_argument("--cache-path", metavar="DIR", help="Where generated SQL is cached. [the user's cache directory]")
@@ -168,7 +170,7 @@ def _take_syzygy(options: Dict[str, Any], warn: Callable[[str], None]) -> None:
     read = _read_toml(os.path.join(directory, "syzygy.toml"), warn)
     lint = read.get("lint", {})
     if not isinstance(lint, dict) or not isinstance(lint.get("severity", {}), dict):
-        raise Invalid("syzygy.toml: [lint] and [lint.severity] are tables")
+        raise Invalid("syzygy.toml: [lint] and [lint.severity] must be tables")
     options["severity"] = [*(f"{rule}={level}" for rule, level in lint.get("severity", {}).items()), *options["severity"]]
     if lint.get("warnings_as_errors") and options.get("warnings_as_errors") is None:
         options["warnings_as_errors"] = []

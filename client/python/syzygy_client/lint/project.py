@@ -176,6 +176,7 @@ class Project:
         known: Optional[Rule] = None,
         line: int = 0,
         sql: str = "",
+        hashed: str = "",
     ) -> None:
         known = known or OWN.get(rule) or Rule("cannot work", "error", "", "")
         severity, source = self.levels.get(rule, known.severity), self.source(key)
@@ -183,7 +184,7 @@ class Project:
         column = place.column if not line else len(source.text(line)) - len(source.text(line).lstrip()) + 1
         finding = Finding(
             rule, known.group, severity, ".".join(key), source.path, line or place.line, column, message, known.why, INSTEAD.get(rule, known.safe), sql,
-            source.text(line or place.line), end=line or place.end, operation=operation,
+            source.text(line or place.line), end=line or place.end, operation=operation, hashed=hashed,
         )  # fmt: skip
         if not any(
             (one.rule, one.message, one.migration, one.line) == (rule, message, finding.migration, finding.line) for one in report.findings
@@ -211,7 +212,7 @@ class Project:
         )
         report.statements = told["statements"]
         report.assumptions = [
-            one.replace("--server-version", "--flag=--server-version=…").replace("--database looks", "--flag=--database=URL looks")
+            one.replace("--server-version", "--flag=--server-version=…").replace("--database", "--flag=--database=URL")
             for one in told["assumptions"]
         ]
         for one in told["findings"]:
@@ -249,7 +250,8 @@ class Project:
                 for found in look_at(operation):
                     here = os.path.abspath(found.file or source.absolute) == source.absolute
                     where = "" if here else f" ({shown_path(found.file)}:{found.line})"
-                    self._add(report, key, found.rule, found.message + where, number, line=found.line if here else 0)
+                    hashed = found.hashed and found.hashed + where
+                    self._add(report, key, found.rule, found.message + where, number, line=found.line if here else 0, hashed=hashed)
                 locked = (
                     locked_by(part for part in written.parts if not part.late and part.pythons < pythons)
                     if migration.atomic and self.dialect == "postgresql" and operation.code is not RunPython.noop
@@ -261,8 +263,9 @@ class Project:
                         report,
                         key,
                         "python-under-lock",
-                        f"runs {name}() while line {line} still keeps everybody out of table {locked[1]}",
+                        f"runs {name}() while the lock from line {line} blocks all queries on table {locked[1]}",
                         number,
+                        hashed=f"runs {name}() while line {line} still keeps everybody out of table {locked[1]}",
                     )
             elif isinstance(operation, RunSQL) and not operation.reversible:
                 self._add(report, key, "no-way-back", "RunSQL has no reverse_sql, and so the migration cannot be reverted", number)
@@ -271,7 +274,9 @@ class Project:
             self._add(report, key, "state-only-removal", message, number)
         if not self.options.get("ignore_sqlmigrate_errors"):
             for number, why in written.untold.items():
-                self._add(report, key, "sql-unknown", f"its SQL cannot be told: {why}", number)
+                self._add(
+                    report, key, "sql-unknown", f"its SQL cannot be generated: {why}", number, hashed=f"its SQL cannot be told: {why}"
+                )
 
     def _ignore(self, report: Report, wanted: Set[Key]) -> None:
         for key in wanted:
@@ -282,7 +287,10 @@ class Project:
             for ignore in source.ignores:
                 if not ignore.because or not ignore.rules:
                     what = "names no rule" if not ignore.rules else "gives no reason, and is not heeded: … because …"
-                    self._add(report, key, "bad-ignore", f"the ignore {what}", line=ignore.line)
+                    message = (
+                        "the ignore gives no reason, so it has no effect; add: because …" if ignore.rules else "the ignore names no rule"
+                    )
+                    self._add(report, key, "bad-ignore", message, line=ignore.line, hashed=f"the ignore {what}")
                     continue
                 rules = {rule for name in ignore.rules for rule in rules_of(name)}
                 for one in mine:

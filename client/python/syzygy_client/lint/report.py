@@ -36,6 +36,7 @@ class Finding:
     fingerprint: str = ""
     end: int = 0  # the last line of what it is about, which an ignore may stand in
     operation: int = -1
+    hashed: str = ""  # the message as first released, if it was reworded: users' baselines contain its hash
 
     def place(self) -> str:
         return f"{self.file}:{self.line}:{self.column}"
@@ -68,7 +69,7 @@ class Report:
         self.findings.sort(key=lambda one: (order.get(one.migration, -1), one.line, one.column, one.rule))
         seen: Dict[str, int] = {}
         for one in self.findings:
-            text = "\n".join((one.rule, one.migration, _PASSING.sub("", one.sql or one.message)))
+            text = "\n".join((one.rule, one.migration, _PASSING.sub("", one.sql or one.hashed or one.message)))
             seen[text] = seen.get(text, 0) + 1
             one.fingerprint = hashlib.sha256(f"{text}\n{seen[text]}".encode()).hexdigest()[:16]
 

@@ -29,6 +29,7 @@ from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, idle
 from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
+from syzygy_client.progress import Progress
 from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
@@ -212,9 +213,9 @@ class _Migrate:
             self.command.stdout.write(f"syzygy: {text}")
             self.command.stdout.flush()
 
-    def blocked(self, text: str) -> None:
+    def blocked(self, progress: Progress) -> None:
         """Who is in the way of this process."""
-        self.say(text)
+        self.say(progress.note)
 
     def warn(self, text: str) -> None:
         self.command.stderr.write(f"syzygy: warning: {text}")
@@ -314,11 +315,11 @@ class _Alone(_Migrate):
             return
         raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
 
-    def _progress(self, _: int, step: str, note: str) -> None:
+    def _progress(self, _: int, step: str, progress: Progress) -> None:
         """Django tells the rest."""
-        if note == WAITING and step != self.told:
+        if progress is WAITING and step != self.told:
             self.told = step
-            self.say(f"{step}: {note}")
+            self.say(f"{step}: {progress.note}")
 
     def _tell_others(self, target: Target) -> None:
         """Whoever waits with what was applied here looks again at once, instead of within half a minute."""
@@ -420,10 +421,10 @@ class _Round(_Migrate):
             del told["standing"], told["standingAll"]
         return Pending(plan, self.database.binding(snapshot), told)
 
-    def blocked(self, text: str) -> None:
-        super().blocked(text)
+    def blocked(self, progress: Progress) -> None:
+        super().blocked(progress)
         if self.session is not None:  # the others, too, want to know what they wait for
-            self.session.progress(0, 0, "", text)
+            self.session.progress(0, 0, "", progress)
 
     def joined(self) -> None:
         if not self.bound:
@@ -495,7 +496,7 @@ class _Round(_Migrate):
             return
         if plan.steps != elected.plan.steps[first:]:
             session.report(
-                "FAILED", message="what is pending here is not what the round has left; nothing of it was run", sessionEnded=True
+                "FAILED", message="the pending migrations differ from the round's remaining steps; nothing was run", sessionEnded=True
             )
             return
         self._run(session, elected, claim, first)
@@ -514,7 +515,7 @@ class _Round(_Migrate):
         steps = elected.plan.steps
         run = Run(
             self.database, elected.plan, first, claim, self.who, self.rounds,
-            lambda index, step, note: session.progress(index, len(steps), step, note), self.warn,
+            lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
         )  # fmt: skip
         self.database.limit_idle(session.lease)
         own_session = self.database.session()
@@ -528,7 +529,7 @@ class _Round(_Migrate):
                 sys.exit(128 + stopped.signal)
             self.interrupts.go_on()
         except FencedOut as out:
-            self.warn("another process was elected in our place")
+            self.warn("another process has taken over as the applier")
             with self.interrupts.hold():
                 session.report("FENCED_OUT", message=str(out), rowToken=str(out.token), sessionEnded=True)
         except Changed as changed:

@@ -1,0 +1,35 @@
+"""What the applier is doing, as values. The daemon acts on the typed fields of ``StepProgress``, and only displays the note."""
+
+from dataclasses import dataclass
+
+from .daemon import Message
+
+RUNNING = "KIND_RUNNING"
+LOCK_WAIT = "KIND_LOCK_WAIT"
+RECONNECTING = "KIND_RECONNECTING"
+UNTYPED_FIELDS = ("stepIndex", "stepCount", "stepId", "note")  # all that older daemons accept
+
+
+@dataclass(frozen=True)
+class Progress:
+    """The fields after `kind` belong to LOCK_WAIT. Times are in seconds."""
+
+    note: str = ""
+    kind: str = RUNNING
+    blocker_pid: int = 0  # 0: not visible, or not to be terminated
+    blocker: str = ""
+    attempt: int = 0  # attempts that have timed out
+    retry_in: float = 0.0
+    waited: float = 0.0
+
+    def to_json(self) -> Message:
+        fields: Message = {"note": self.note, "kind": self.kind}
+        if self.blocker:
+            fields["blocker"] = {"pid": self.blocker_pid, "holder": self.blocker}
+        if self.attempt:
+            fields["attempt"] = self.attempt
+        if self.retry_in:
+            fields["retryIn"] = f"{self.retry_in:.3f}s"
+        if self.waited:
+            fields["waited"] = f"{self.waited:.3f}s"
+        return fields
