@@ -1,5 +1,5 @@
 # `syzygy`: the command line client. All but main() is a library, so that its pure parts can be tested.
-# What people write for it: flags, syzygy.toml, the baseline. Without gRPC and databases.
+# Parsing of flags, syzygy.toml and the lint baseline. Does not depend on gRPC or a database.
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
   lint/baseline.cpp)
@@ -10,8 +10,9 @@ syzygy_library(syzygy_cli
   commands/guard.cpp commands/history.cpp commands/migrate.cpp commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/sidecar.cpp
   commands/sidecar_machine.cpp commands/split.cpp commands/status.cpp commands/target_command.cpp commands/vote.cpp commands/wait.cpp
   lint/catalogue.cpp lint/directory.cpp lint/explain.cpp lint/git.cpp lint/lint.cpp lint/output.cpp
-  output/exit_codes.cpp output/json.cpp output/line_diff.cpp output/narrator.cpp output/progress.cpp output/retyped.cpp output/words.cpp
-  run/child.cpp run/convert.cpp run/driver.cpp run/ending.cpp run/migrations.cpp)
+  output/exit_codes.cpp output/json.cpp output/line_diff.cpp output/messages.cpp output/progress.cpp output/progress_reporter.cpp
+  output/suggested_command.cpp
+  run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)

@@ -1,4 +1,4 @@
-// syzygy: the command in each cluster's pipeline.
+// syzygy: the command line client that runs in each cluster's pipeline.
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -14,7 +14,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/command_line.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/run/ending.h"
+#include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
 
 namespace {
@@ -43,7 +43,7 @@ int columns() {
   return ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 80;
 }
 
-// What such a command prints is all that it does.
+// Whether the command's only effect is its output.
 bool only_shows(const syzygy::cli::Invocation& invocation) {
   using namespace syzygy::cli;
   const Settings& s = invocation.settings;
@@ -55,7 +55,7 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
   return kAlways.contains(s.command);
 }
 
-// Reads files, and makes plans of them, before it begins anything: both may take long, and look at no StopSource.
+// These commands start by reading files and planning. Both can be slow, and neither checks the StopSource.
 bool begins_with_reading(const std::string& command) {
   static const std::set<std::string> kThese{"plan", "lint", "check", "explain", "split", "migrate", "wait"};
   return kThese.contains(command);
@@ -63,16 +63,15 @@ bool begins_with_reading(const std::string& command) {
 
 bool shown() { return std::fflush(stdout) == 0 && std::ferror(stdout) == 0; }
 
-// Of a command that printed what did not arrive: whether anything else was done is told by `code` alone.
+// The exit code after a failed write to standard output. A command with other effects keeps `code`, which reports them.
 int not_shown(int code, bool only_shows) {
   using namespace syzygy::cli;
   if (code != kExitOk && code != kExitFindings) return code;
   pollfd reader{STDOUT_FILENO, 0, 0};
-  const bool left = ::poll(&reader, 1, 0) == 1 && (reader.revents & POLLERR) != 0;  // `| head -1`: it has what it wants
+  const bool left = ::poll(&reader, 1, 0) == 1 && (reader.revents & POLLERR) != 0;  // as after `| head -1`
   if (left) return only_shows ? kExitSignalBase + SIGPIPE : code;
-  std::fprintf(
-      stderr, "syzygy: standard output cannot be written: %s\n",
-      only_shows ? "what this command shows is missing or not whole" : "what was asked for is done all the same");
+  std::fprintf(stderr, "syzygy: could not write to standard output: %s\n",
+               only_shows ? "the output is missing or incomplete" : "the command itself succeeded");
   return only_shows ? kExitUsage : code;
 }
 
@@ -92,17 +91,15 @@ int run(int argc, char** argv) {
     stop_source = &stop;
     end_on_signal(begins_with_reading(invocation.settings.command));
     listen_to_signals();
-    Narrator narrator(::isatty(STDERR_FILENO) == 1, columns());
+    ProgressReporter reporter(::isatty(STDERR_FILENO) == 1, columns());
     const SignalToken quit(stop);
-    const Context context{invocation.settings, narrator, stop, quit.token()};
+    const Context context{invocation.settings, reporter, stop, quit.token()};
     const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
     return shown() ? code : not_shown(code, shows);
   } catch (const std::exception& error) {
-    if (std::ferror(stdout) != 0) return not_shown(kExitOk, shows);  // what fmt::print() says of it
-    std::fprintf(
-        stderr,
-        "syzygy: something unexpected went wrong (%s); nothing more was done. Please report it with this line.\n",
-        error.what());
+    if (std::ferror(stdout) != 0) return not_shown(kExitOk, shows);  // fmt::print() throws on a write error
+    std::fprintf(stderr, "syzygy: internal error (%s); the command was stopped. Please report this message as a bug.\n",
+                 error.what());
     return kExitIndeterminate;
   }
 }

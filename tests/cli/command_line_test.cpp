@@ -81,7 +81,7 @@ TEST_F(CommandLine, AKeyMayBeSpelledAsItsFlag) {
 
 TEST_F(CommandLine, QuotesOfAnEnvFileAreNamed) {
   environment_["SYZYGY_PARTY"] = "\"eu-west\"";
-  EXPECT_THAT(refusal({"migrate"}), AllOf(HasSubstr("SYZYGY_PARTY has quotes"), HasSubstr("leave them out")));
+  EXPECT_THAT(refusal({"migrate"}), AllOf(HasSubstr("SYZYGY_PARTY has quotes"), HasSubstr("remove them")));
 }
 
 TEST_F(CommandLine, TheFileIsNamedBeforeOrBehindTheCommand) {
@@ -101,6 +101,12 @@ TEST_F(CommandLine, WhatTheDaemonGetsIsText) {
   file("expect = [\"a\", \"b\"]\n");
   EXPECT_THAT(refusal({"migrate", "--expect", "a,\xff"}), HasSubstr("--expect"));
   EXPECT_EQ(settings({"migrate", "--dir", "caf\xe9"}).dir, "caf\xe9");  // a path is bytes
+}
+
+TEST_F(CommandLine, RefusesThePlaceholderAsAReason) {
+  EXPECT_THAT(refusal({"sever", "--target", "a", "--reason", "..."}), HasSubstr("placeholder"));
+  EXPECT_THAT(refusal({"history", "repair", "1", "--reason", "…"}), HasSubstr("placeholder"));
+  EXPECT_EQ(settings({"sever", "--reason", "wrong plan..."}).reason, "wrong plan...");
 }
 
 TEST_F(CommandLine, NothingIsGuessed) {

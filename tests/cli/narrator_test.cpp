@@ -1,5 +1,5 @@
 // What a waiting client writes where no terminal is.
-#include "client/cli/output/narrator.h"
+#include "client/cli/output/progress_reporter.h"
 
 #include <gtest/gtest.h>
 
@@ -9,27 +9,27 @@
 namespace syzygy::cli {
 namespace {
 
-std::string written(const std::function<void(Narrator&)>& speak) {
-  Narrator narrator(false, 80);
+std::string written(const std::function<void(ProgressReporter&)>& speak) {
+  ProgressReporter reporter(false, 80);
   testing::internal::CaptureStderr();
-  speak(narrator);
+  speak(reporter);
   return testing::internal::GetCapturedStderr();
 }
 
 TEST(Narrator, WhatIsSaidAgainAndAgainIsWrittenOnce) {
-  const std::string once = written([](Narrator& narrator) {
-    for (int i = 0; i < 100; ++i) narrator.say("blocked by the old applier");
+  const std::string once = written([](ProgressReporter& reporter) {
+    for (int i = 0; i < 100; ++i) reporter.say("blocked by the old applier");
   });
   EXPECT_EQ(once, "syzygy: blocked by the old applier\n");
 }
 
 TEST(Narrator, WhatIsSaidAfterSomethingElseIsWritten) {
-  const std::string all = written([](Narrator& narrator) {
-    narrator.warn("lost the daemon");
-    narrator.say("the daemon answers");
-    narrator.warn("lost the daemon");
-    narrator.now("2 of 3 here");
-    narrator.warn("lost the daemon");
+  const std::string all = written([](ProgressReporter& reporter) {
+    reporter.warn("lost the daemon");
+    reporter.say("the daemon answers");
+    reporter.warn("lost the daemon");
+    reporter.now("2 of 3 here");
+    reporter.warn("lost the daemon");
   });
   EXPECT_EQ(all,
             "syzygy: warning: lost the daemon\nsyzygy: the daemon answers\nsyzygy: warning: lost the daemon\n"

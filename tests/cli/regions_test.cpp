@@ -204,15 +204,15 @@ v1::Round voted(const std::vector<std::string>& here, unsigned needed) {
 
 TEST(Votes, SayWhoIsThroughAndWhoIsMissing) {
   v1::Round round = voted({"eu-west", "us-east"}, 3);
-  EXPECT_EQ(votes_text(round), "2 of 3: eu-west and us-east are through, 1 is missing");
+  EXPECT_EQ(votes_text(round), "2 of 3: eu-west and us-east have voted, 1 is missing");
   round.mutable_cause()->add_missing("ap-south");
-  EXPECT_EQ(votes_text(round), "2 of 3: eu-west and us-east are through, ap-south is missing");
+  EXPECT_EQ(votes_text(round), "2 of 3: eu-west and us-east have voted, ap-south is missing");
   round = voted({"eu-west"}, 4);
   for (const char* party : {"us-east", "ap-south", "sa-east"}) round.add_missing(party);
-  EXPECT_EQ(votes_text(round), "1 of 4: eu-west is through, us-east, ap-south and sa-east are missing");
+  EXPECT_EQ(votes_text(round), "1 of 4: eu-west has voted, us-east, ap-south and sa-east are missing");
   round = voted({"a", "b"}, 2);
   round.set_waits_for("the release gate is shut");
-  EXPECT_EQ(votes_text(round), "2 of 2: a and b are through; the release gate is shut");
+  EXPECT_EQ(votes_text(round), "2 of 2: a and b have voted; the release gate is shut");
 }
 
 class Sidecars : public testing::Test {

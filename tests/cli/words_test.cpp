@@ -1,9 +1,9 @@
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/output/retyped.h"
+#include "client/cli/output/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
@@ -49,7 +49,7 @@ TEST(Words, WhoCameWithNothingPendingStandsBesideTheMissing) {
   long_ago.set_party("sa-east");
   long_ago.mutable_at()->set_seconds(10);
   const std::string line = round_line(target, gathering());
-  EXPECT_THAT(line, HasSubstr("came with nothing pending: ap-south (knows up to 0007)"));
+  EXPECT_THAT(line, HasSubstr("ran with nothing pending: ap-south (has migrations up to 0007)"));
   EXPECT_THAT(line, Not(HasSubstr("sa-east")));
 }
 
@@ -58,7 +58,7 @@ TEST(Words, LettersOfEveryLanguageStayAndControlsAreEscaped) {
   event.set_kind(v1::EVENT_KIND_SEVERED);
   event.set_actor("jürgen");
   event.set_text("größer, 日本\n\x1b[2J\xc2\x9b\xe2\x80\xae\xff");
-  EXPECT_EQ(event_line(event, v1::Target{}), "severed by jürgen (größer, 日本 \\x1b[2J\\xc2\\x9b\\xe2\\x80\\xae\\xff)");
+  EXPECT_EQ(event_line(event, v1::Target{}), "aborted by jürgen (größer, 日本 \\x1b[2J\\xc2\\x9b\\xe2\\x80\\xae\\xff)");
 }
 
 TEST(Words, WhatComesFromOthersCannotWriteToTheTerminal) {
@@ -78,7 +78,17 @@ TEST(Words, AnOutcomeNamesWhoAppliedWhatFailedAndTheCode) {
   round.mutable_outcome()->set_failed_step("0004");
   round.mutable_outcome()->set_exit_code(3);
   round.mutable_outcome()->set_message("syntax error");
-  EXPECT_EQ(outcome_line(round), "failed by eu-west at step 0004 (exit code 3): syntax error");
+  EXPECT_EQ(outcome_line(round), "failed in eu-west at step 0004 (exit code 3): syntax error");
+}
+
+TEST(Words, TheSummaryCountsStepsAndNamesAnotherApplier) {
+  v1::Round round;
+  round.mutable_outcome()->set_applier_party("eu-west");
+  for (int i = 0; i < 2; ++i) round.mutable_plan()->add_steps()->set_direction(v1::DIRECTION_UP);
+  EXPECT_EQ(summary_text(round, "eu-west", ", 1 deferred to post-deploy"), "2 applied, 1 deferred to post-deploy");
+  EXPECT_EQ(summary_text(round, "us-east", ""), "2 applied by eu-west");
+  for (auto& step : *round.mutable_plan()->mutable_steps()) step.set_direction(v1::DIRECTION_DOWN);
+  EXPECT_EQ(summary_text(round, "eu-west", ""), "2 reverted");
 }
 
 TEST(Words, DurationsReadWell) {
@@ -100,7 +110,7 @@ TEST(Retyped, WorksAsItIsPrinted) {
   settings = {};
   settings.database = "postgresql://me:secret@db/orders";
   settings.daemon = "db:7411";
-  EXPECT_EQ(retyped(settings), " --database URL --daemon db:7411");
+  EXPECT_EQ(connection_flags(settings), " --database URL --daemon db:7411");
 }
 
 TEST(Words, ACommandThatIsAdvisedIsWhole) {
@@ -109,7 +119,7 @@ TEST(Words, ACommandThatIsAdvisedIsWhole) {
   settings.database = "sqlite:///o.db";
   settings.dir = "m";
   settings.daemon = "db:7411";
-  const auto whole = [&](const std::string& message) { return with_whole_commands(settings, message); };
+  const auto whole = [&](const std::string& message) { return complete_commands(settings, message); };
   const std::string all = " --target orders --database sqlite:///o.db --dir m";
   EXPECT_EQ(whole("With: syzygy history adopt (or syzygy history adopt --at zero)."),
             "With: syzygy history adopt" + all + " (or syzygy history adopt --at zero" + all + ").");

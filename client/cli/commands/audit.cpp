@@ -1,4 +1,4 @@
-// syzygy audit: what operators did, and whether the log of it is whole.
+// syzygy audit: lists operator actions, and verifies the audit log's hash chain.
 #include "syzygy/v1/audit.pb.h"
 
 #include <fmt/format.h>
@@ -8,10 +8,11 @@
 
 #include "access/deed.h"
 #include "base/name.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -37,7 +38,7 @@ access::Deed deed_from(const v1::Deed& from) {
 
 // "alice (given: root@build-7) from 10.0.0.7:50312"
 std::string deed_author(const v1::Deed& deed) {
-  std::string text = deed.identity().empty() ? "somebody without a name" : legible(deed.identity());
+  std::string text = deed.identity().empty() ? "anonymous" : legible(deed.identity());
   if (!deed.actor().empty()) text += " (given: " + legible(deed.actor()) + ")";
   if (!deed.address().empty()) text += " from " + legible(deed.address());
   return text;
@@ -45,7 +46,7 @@ std::string deed_author(const v1::Deed& deed) {
 
 std::string deed_end(const v1::Deed& deed, const v1::Deed* answer) {
   if (deed.what() == "break-glass") return {};
-  if (answer == nullptr) return "; what came of it is not known: see syzygy history --target";
+  if (answer == nullptr) return "; outcome unknown: see syzygy history --target " + for_shell(legible(deed.target()));
   if (answer->what() == "refused") return "; refused: " + legible(answer->reason());
   return answer->revision() == 0 ? "; done" : fmt::format("; done, revision {}", answer->revision());
 }
@@ -83,9 +84,9 @@ int run_command(const Context& context, const AuditArgs& args) {
   if (args.verify) {
     if (!wrong.empty()) return broken(wrong);
     if (chain.count() == 0) {
-      fmt::print("The audit log is empty: no operator has done anything yet.\n");
+      fmt::print("The audit log is empty: no operator actions have been recorded.\n");
     } else {
-      fmt::print("The audit log is whole: {} entries, up to {}, whose hash is {}.\n", chain.count(), chain.last(),
+      fmt::print("The audit log is intact: {} entries; the last is {}, with hash {}.\n", chain.count(), chain.last(),
                  chain.hash());
     }
     return kExitOk;
@@ -108,7 +109,8 @@ int run_command(const Context& context, const AuditArgs& args) {
                deed.reason().empty() ? "" : "; reason: " + legible(deed.reason()),
                deed_end(deed, answer == answers.end() ? nullptr : answer->second));
   }
-  if (!wrong.empty()) context.narrator.say("the audit log is broken: " + wrong + "; syzygy audit --verify checks it");
+  if (!wrong.empty())
+    context.reporter.say("the audit log is broken: " + wrong + "; check it with syzygy audit --verify");
   return kExitOk;
 }
 

@@ -20,7 +20,7 @@ class AwaitedDirectory final : public Awaited {
  public:
   AwaitedDirectory(std::vector<Migration> directory, PlanRequest request)
       : directory_(std::move(directory)), request_(std::move(request)) {
-    request_.allow_out_of_order = true;  // whether they may be applied is for `migrate` to say
+    request_.allow_out_of_order = true;  // `migrate` enforces the order
   }
 
   Result<Lack> lacks(const v1::Target& target) override {
@@ -33,7 +33,7 @@ class AwaitedDirectory final : public Awaited {
     for (const std::string& id : standing) applied.push_back({StepId{id}, "", std::nullopt});
     for (const Migration& migration : directory_) {
       const std::string& id = migration.id.value;
-      // The daemon keeps the newest only: what is older than all of them was applied before.
+      // The daemon keeps only the newest ids. Anything older than all of them is assumed to be applied.
       if (!target.standing_all() && !ids.contains(id) && oldest != ids.end() && compare_ids(id, *oldest) < 0)
         applied.push_back({migration.id, "", std::nullopt});
     }
@@ -52,7 +52,7 @@ class AwaitedDirectory final : public Awaited {
     const std::string& reason = made.error().reason;
     if (request_.stage == PlanStage::kAll || (reason != "STAGE_AMBIGUOUS" && reason != "PLAN_AMBIGUOUS"))
       return std::unexpected(made.error());
-    // Nobody asks for stages in a first deployment: everything is applied then, also what is unclear here.
+    // A first deployment applies everything regardless of stage, including migrations whose stage is ambiguous.
     PlanRequest everything = request_;
     everything.stage = PlanStage::kAll;
     made = make_plan(directory_, applied, everything);
@@ -81,7 +81,7 @@ class AwaitedSteps final : public Awaited {
     Lack lack;
     const std::set<std::string, InOrder> ids(target.standing().begin(), target.standing().end());
     auto from = steps_.begin();
-    // More of them than the daemon keeps were applied at once: those before the first that it has went before it.
+    // If more steps were applied than the daemon keeps, assume that those before the first known one are applied.
     if (!target.standing_all()) {
       from = std::ranges::find_if(steps_, [&](const std::string& id) { return ids.contains(id); });
       if (from == steps_.end()) from = steps_.begin();
@@ -126,7 +126,7 @@ class AwaitedRun final : public Awaited {
       case v1::EVENT_KIND_ROUND_MOVED:
         if (event.state_to() == v1::ROUND_STATE_SUCCEEDED && rounds_.contains(event.round_id())) stood_ = true;
         break;
-      case v1::EVENT_KIND_BOUND:  // perhaps to another database
+      case v1::EVENT_KIND_BOUND:  // possibly to another database
         stood_ = false;
         break;
       default:
@@ -135,7 +135,7 @@ class AwaitedRun final : public Awaited {
   }
 
  private:
-  // The run that came last, by the name that its caller gave it; empty: not known any more.
+  // The name that the caller gave to the latest run, or an empty string if it is no longer known.
   std::string newest(const v1::Target& target) const {
     const auto name = [&](const v1::Round& round) {
       const bool another = round.state() == v1::ROUND_STATE_SUCCEEDED && round.plan().opaque() &&
@@ -151,7 +151,7 @@ class AwaitedRun final : public Awaited {
   const v1::Stage stage_;
   const std::string given_;
   std::set<std::string> hashes_;
-  std::set<std::string> rounds_;  // that gathered for it
+  std::set<std::string> rounds_;  // opened for this plan hash
   bool stood_ = false;
 };
 
@@ -199,7 +199,7 @@ const v1::Round* bringing(const v1::Target& target, const Lack& lack) {
       case v1::ROUND_STATE_INDETERMINATE:
         return &round;
       case v1::ROUND_STATE_FAILED:
-        if (failed == nullptr) failed = &round;  // the newest stands first
+        if (failed == nullptr) failed = &round;  // rounds are listed newest first
         break;
       default:
         break;
@@ -218,18 +218,19 @@ Result<std::vector<std::string>> steps_in(std::string_view text) {
     ++number;
     std::string_view word = trimmed(line);
     const bool indented = !line.empty() && (line.front() == ' ' || line.front() == '\t');
-    // What a migration does stands indented below it; "[X]" is applied.
+    // Django indents a migration's operations below it, and marks an applied migration with "[X]".
     if (word.empty() || word.front() == '#' || indented || word == "Planned operations:" || word.starts_with("[X]") ||
         word.starts_with("[-]"))
       continue;
     if (word.starts_with("[ ]")) word = trimmed(word.substr(3));
     if (const std::size_t behind = word.find(" ... ("); behind != std::string_view::npos)
-      word = trimmed(word.substr(0, behind));  // --verbosity 2: what it depends on
+      word = trimmed(word.substr(0, behind));  // --verbosity 2 appends the dependencies
     if (word.empty() || word.find_first_of(" \t") != std::string_view::npos) {
       return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
-                     "line " + std::to_string(number) + " of the steps names no migration: \"" +
+                     "line " + std::to_string(number) + " of --steps-file is not a migration name: \"" +
                          shown(word.substr(0, 80)) +
-                         "\"; write one a line, or what manage.py migrate --plan or showmigrations --plan prints");
+                         "\"; list one migration per line, or use the output of manage.py migrate --plan or "
+                         "showmigrations --plan");
     }
     steps.emplace_back(word);
   }

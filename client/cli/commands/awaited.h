@@ -1,4 +1,4 @@
-// awaited.h - what `syzygy wait` waits for, held against what the daemon knows of the target. Pure.
+// awaited.h - compares what `syzygy wait` needs with the daemon's view of the target. Pure.
 #pragma once
 
 #include <memory>
@@ -15,38 +15,38 @@
 namespace syzygy::cli {
 
 struct Lack {
-  std::vector<std::string> steps;  // that do not stand, in their order; empty: all do
-  std::string newer;               // the newest that stands and that this image does not know; empty: it knows all
-  bool unknown = false;            // nobody has told the daemon yet what stands; then the rest says nothing
+  std::vector<std::string> steps;  // not yet applied, in order
+  std::string newer;               // the newest applied migration that this image lacks; empty if there is none
+  bool unknown = false;            // the daemon does not know what is applied; the other fields are then meaningless
 };
 
 class Awaited {
  public:
   virtual ~Awaited() = default;
-  // Errors: those of make_plan(): these migrations cannot be planned at all, so nobody will apply them.
+  // Errors: those of make_plan(). They mean that the migrations can never be applied, so waiting is pointless.
   virtual Result<Lack> lacks(const v1::Target& target) = 0;
 
-  // Whether what stood once can be learnt from the target's events: then they are best told, oldest first, where
-  // something is lacking.
+  // Whether past events can show that something was applied. If so, and steps are missing, the caller should pass the
+  // target's events to learn(), oldest first.
   [[nodiscard]] virtual bool learns() const { return false; }
   virtual void learn(const v1::Event& /*event*/) {}
 };
 
 // The migrations of a directory that `request` (its stage, its --to) would apply to an empty history.
 std::unique_ptr<Awaited> awaited_of(std::vector<Migration> directory, PlanRequest request);
-// Steps that were pending when somebody read them, in the order in which they will be applied.
+// A list of pending steps, in the order in which they will be applied.
 std::unique_ptr<Awaited> awaited_of(std::vector<std::string> steps);
-// What `exec --plan-hash` runs. The target names the last run of each stage; of older ones its events tell.
+// A run of `exec --plan-hash`. The target records the last run of each stage; older runs are found in its events.
 std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, const std::string& given);
 
-// What a plan of `request` says of a history. The rest is as in Lack.
+// The steps that `plan` would apply, and the newest applied migration that its directory lacks.
 Lack lack_of(const MigrationPlan& plan);
 
-// The round that brings what is lacking: the one under way, else the newest that failed; nullptr: there is none.
+// The round that contains a missing step: the active one, else the newest failed one, else nullptr.
 const v1::Round* bringing(const v1::Target& target, const Lack& lack);
 
-// The pending steps in what `manage.py migrate --plan` or `showmigrations --plan` prints, or one a line. Errors:
-// kInvalidArgument STEPS_FILE, naming the line.
+// Parses the pending steps from the output of `manage.py migrate --plan` or `showmigrations --plan`, or from a list
+// with one per line. Errors: kInvalidArgument STEPS_FILE, with the line number.
 Result<std::vector<std::string>> steps_in(std::string_view text);
 
 }  // namespace syzygy::cli

@@ -1,5 +1,5 @@
-// syzygy migrate --break-glass: the daemon and its store are down, and the deployment cannot wait. The fence still
-// excludes.
+// syzygy migrate --break-glass: applies migrations without the daemon, in an emergency. The fence still excludes other
+// appliers.
 #include <fmt/format.h>
 
 #include <utility>
@@ -8,6 +8,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/plan.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
@@ -18,10 +19,10 @@ namespace {
 
 int left(const Context& context) {
   return fail(context, kExitSignalBase + context.stop.signal(),
-              "stopped on a signal; the step that was running is rolled back");
+              "interrupted by a signal; any open transaction was rolled back");
 }
 
-// Prints how a run has ended, unless it succeeded, and gives the exit code.
+// Prints why a run ended, unless it succeeded, and returns the exit code.
 struct ExitCodeOf {
   const Context& context;
   const Migrations& migrations;
@@ -50,7 +51,7 @@ struct ExitCodeOf {
   }
   int operator()(const migration::Unsettled& unsettled) const {
     return fail(context, kExitIndeterminate,
-                unsettled_text(step, unsettled.why ? unsettled.why->message : "stopped on a signal"));
+                unsettled_text(step, unsettled.why ? unsettled.why->message : "interrupted by a signal"));
   }
 };
 
@@ -61,7 +62,7 @@ int apply_all(const Context& context, Migrations& migrations, const MigrationPla
   request.pending = plan.steps;
   request.settle_max = database_wait_limit(context.settings);
   const migration::RunSummary summary = migration::apply_steps(
-      migrations.target(), request, narrating_observer(context.narrator, plan.plan), context.quit);
+      migrations.target(), request, printing_observer(context.reporter, plan.plan), context.quit);
   const std::string step = summary.index < plan.steps.size() ? plan.steps[summary.index].step.id.value : "";
   return std::visit(ExitCodeOf{context, migrations, step}, summary.ending);
 }
@@ -76,12 +77,13 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
   Migrations& migrations = *opened;
   if (auto prepared = migrations.target().prepare(); !prepared)
     return fail(context, kExitDatabase, prepared.error().message);
-  // Looked at and let go: what is applied is planned anew, and both may be large.
+  // This plan is discarded before the real one is computed under the fence, because both may be large.
   if (const auto looked = migrations.look_before_applying(); !looked) {
     return fail(context, plan_exit_code(looked.error()), looked.error().message);
   } else if (looked->plan.steps.empty()) {
-    const std::string other_stage = other_stage_pending(looked->plan);
-    context.narrator.say(other_stage.empty() ? "nothing to do: no migration is pending" : other_stage);
+    const std::string deferred = deferred_text(looked->plan);
+    context.reporter.say(deferred.empty() ? "nothing to do: no migration is pending"
+                                          : count_text(0, !s.revert_to.empty()) + deferred);
     return kExitOk;
   }
 
@@ -94,9 +96,8 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
   request.policy =
       args.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
   request.wait_max = database_wait_limit(s);
-  const auto say = [&](const migration::Progress& progress) { narrate(context.narrator, "", progress); };
-  context.narrator.warn(
-      "breaking the glass: this process applies alone, without the daemon; every other run of the target waits");
+  const auto say = [&](const migration::Progress& progress) { print_progress(context.reporter, "", progress); };
+  context.reporter.warn("break-glass run: applying without the daemon; other runs for this target must wait");
   auto begun = migrations.target().break_glass_begin(request, say, context.quit);
   if (const Error* error = std::get_if<Error>(&begun)) return fail(context, kExitDatabase, error->message);
   if (std::holds_alternative<migration::ClaimCancelled>(begun)) return left(context);
@@ -118,11 +119,10 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
     const bool no_old_code = !plan->beginning.empty();  // a first deployment
     if (step.step.stage != Stage::kPreDeploy && !args.ignore_gate && !no_old_code) {
       const bool known = step.step.stage == Stage::kPostDeploy;
-      return give_up(kExitGate, "step " + step.step.id.value +
-                                    (known ? " is post-deploy" : " may be one that old code does not survive") +
-                                    ", and nobody checks without the daemon that old code is gone; pass " +
-                                    (known ? "--pre-deploy to leave it out, or " : "") +
-                                    "--ignore-gate if you made sure");
+      return give_up(kExitGate, "step " + step.step.id.value + (known ? " is post-deploy" : " may break old code") +
+                                    ", and the release gate cannot check for old code without the daemon; pass " +
+                                    (known ? "--pre-deploy to defer it, or " : "") +
+                                    "--ignore-gate if you have verified that the old code has stopped");
     }
   }
   migration::RunInfo run;
@@ -137,8 +137,9 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
     return fail(context, kExitIndeterminate, ended.error().message);
   }
   if (code == kExitOk) {
-    context.narrator.say(fmt::format("applied {} step{} under token {}; the daemon learns of it from the next join",
-                                     plan->steps.size(), plan->steps.size() == 1 ? "" : "s", started.token.value));
+    context.reporter.say(fmt::format("{}{} (fencing token {}); the daemon records this run at the next join",
+                                     count_text(plan->steps.size(), !s.revert_to.empty()), deferred_text(*plan),
+                                     started.token.value));
     if (auto replayed = migrations.await_replicas(context); !replayed) {
       return fail(context, kExitDatabase, replayed.error().message);
     }

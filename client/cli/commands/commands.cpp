@@ -8,8 +8,8 @@
 
 #include "base/version.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/run/ending.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/process_exit.h"
 
 namespace syzygy::cli {
 
@@ -43,11 +43,15 @@ std::shared_ptr<Client> open_client(const Context& context, int& code) {
 }
 
 int fail(const Context& context, const Error& error) {
-  return fail(context, exit_code(error), told(context.settings, error));
+  Settings settings = context.settings;
+  // The daemon suggests `syzygy status` to list the targets. With --target, that would fail in the same way.
+  if (error.reason == "TARGET_UNKNOWN") settings.target.clear();
+  context.reporter.say(complete_commands(settings, error_text(settings, error)));
+  return exit_code(error);
 }
 
 int fail(const Context& context, int code, const std::string& message) {
-  context.narrator.say(with_whole_commands(context.settings, message));
+  context.reporter.say(complete_commands(context.settings, message));
   return code;
 }
 
@@ -60,8 +64,8 @@ int require(const Context& context, const std::string& value, const std::string&
     key.push_back(c == '-' ? '_' : c);
   }
   return fail(context, kExitUsage,
-              flag + " is missing, and has no default: pass " + flag + " " + example + ", set " + variable +
-                  ", or write " + key + " = \"" + example + "\" in syzygy.toml");
+              flag + " is required: pass " + flag + " " + example + ", set " + variable + ", or write " + key +
+                  " = \"" + example + "\" in syzygy.toml");
 }
 
 std::string actor_of(const Settings& settings) {

@@ -1,5 +1,4 @@
-// commands.h - one function per command: from its options to an exit code. Each prints what a person or a pipeline
-// needs.
+// commands.h - one function per command, which takes its options, prints its output and returns the exit code.
 #pragma once
 
 #include <memory>
@@ -7,7 +6,7 @@
 
 #include "client/cli/config/arguments.h"
 #include "client/cli/config/settings.h"
-#include "client/cli/output/narrator.h"
+#include "client/cli/output/progress_reporter.h"
 #include "client/cpp/client.h"
 #include "client/cpp/stop.h"
 
@@ -15,9 +14,9 @@ namespace syzygy::cli {
 
 struct Context {
   const Settings& settings;
-  Narrator& narrator;
+  ProgressReporter& reporter;
   const StopSource& stop;
-  std::stop_token quit;  // requested with `stop`
+  std::stop_token quit;  // triggered by `stop`
 };
 
 // One overload per command, each in the file of that name; sever, leave and resolve are in operator.cpp.
@@ -44,17 +43,17 @@ int run_command(const Context& context, const AuditArgs& args);
 
 int run_break_glass(const Context& context, const MigrateArgs& args);  // migrate --break-glass
 
-// Opens the client of the daemon; on an error says it, and gives its exit code in `code`.
+// Opens a client for the daemon. On failure, prints the error, sets `code` and returns nullptr.
 std::shared_ptr<Client> open_client(const Context& context, int& code);
 
-// Says the error, and gives its exit code.
+// Prints the error, with its suggested commands completed, and returns the exit code.
 int fail(const Context& context, const Error& error);
 int fail(const Context& context, int code, const std::string& message);
 
-// 0, or the exit code of a required setting that is missing: says which, and all the ways to give it.
+// Returns 0 if `value` is set. Otherwise prints the ways to set it and returns kExitUsage.
 int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
 
-// Who does this: --actor, else the user's name and host.
+// The name recorded for an action: --actor, else user@host.
 std::string actor_of(const Settings& settings);
 
 }  // namespace syzygy::cli

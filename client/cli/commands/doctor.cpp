@@ -1,4 +1,4 @@
-// syzygy doctor: what usually goes wrong, what caused it, and the next command to type.
+// syzygy doctor: checks for common problems, and prints the cause and a suggested command for each.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -8,8 +8,8 @@
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/migrations.h"
 #include "client/cpp/probe.h"
@@ -30,12 +30,12 @@ class Doctor {
   explicit Doctor(const Context& context) : context_(context), s_(context.settings) {}
 
   int run() {
-    look_at_settings();
-    const bool answers = look_at_daemon();
-    if (answers && s_.target.empty()) look_at_targets();
-    if (answers && !s_.target.empty()) look_at_target();
-    if (!s_.database.empty()) look_at_database();
-    if (!s_.dir.empty()) look_at_directory();
+    check_settings();
+    const bool answers = check_daemon();
+    if (answers && s_.target.empty()) check_targets();
+    if (answers && !s_.target.empty()) check_target();
+    if (!s_.database.empty()) check_database();
+    if (!s_.dir.empty()) check_directory();
     print();
     for (const migration::Finding& finding : findings_) {
       if (!finding.ok) return kExitFindings;
@@ -49,76 +49,75 @@ class Doctor {
     findings_.push_back({std::move(name), false, std::move(cause), std::move(next)});
   }
 
-  // No fault, but no good word either.
-  void passed_over(std::string name, std::string cause, std::string next) {
-    passed_over_.insert(name);
+  // A check that did not run. It does not affect the exit code.
+  void skipped(std::string name, std::string cause, std::string next) {
+    skipped_.insert(name);
     findings_.push_back({std::move(name), true, std::move(cause), std::move(next)});
   }
 
-  void look_at_settings() {
+  void check_settings() {
     if (s_.database.empty())
-      passed_over("database", "none is named, so it was not looked at",
-                  "syzygy doctor --database postgresql://user@host/db");
-    if (s_.dir.empty())
-      passed_over("migrations", "no directory is named, so it was not looked at", "syzygy doctor --dir migrations");
+      skipped("database", "skipped, because --database is not set",
+              "syzygy doctor --database postgresql://user@host/db");
+    if (s_.dir.empty()) skipped("migrations", "skipped, because --dir is not set", "syzygy doctor --dir migrations");
   }
 
-  // What stands in the way of a target, with the daemon's own words and commands. False: nothing does.
-  bool look_at_cause(const std::string& name, const v1::Cause& cause) {
+  // Reports what blocks a target, using the daemon's explanation and commands. Returns false if nothing does.
+  bool check_cause(const std::string& name, const v1::Cause& cause) {
     const bool waits = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause.attention() == v1::ATTENTION_WAITS ||
                        cause.has_lock();
     if (!waits) return false;
     v1::Cause plain = cause;
     plain.clear_next();
-    const auto typed = typed_by(s_);
+    const auto complete = command_completer(s_);
     std::string next = "syzygy status --target " + for_shell(name);
     if (!cause.next().empty()) next = cause.next(0).command() + "   # " + cause.next(0).does();
-    bad("target " + name, cause_text(plain, typed), typed(next));
+    bad("target " + name, cause_text(plain, complete), complete(next));
     for (int i = 1; i < cause.next_size(); ++i) {
-      findings_.back().next += "\n  or: " + typed(cause.next(i).command() + "   # " + cause.next(i).does());
+      findings_.back().next += "\n  or: " + complete(cause.next(i).command() + "   # " + cause.next(i).does());
     }
     return true;
   }
 
-  // Of all targets those that wait for something.
-  void look_at_targets() {
+  // Reports every target that is waiting.
+  void check_targets() {
     v1::ListTargetsRequest request;
     request.set_page_size(1'000);
     std::size_t seen = 0, waiting = 0;
     for (;;) {
       const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
-      if (!page) return bad("targets", page.error().message, typed_here("syzygy status", s_));
+      if (!page) return bad("targets", page.error().message, with_connection_flags("syzygy status", s_));
       for (const auto& target : page->targets()) {
         ++seen;
-        waiting += look_at_cause(target.name(), target.cause()) ? 1 : 0;
+        waiting += check_cause(target.name(), target.cause()) ? 1 : 0;
       }
       if (page->next_page_token().empty()) break;
       request.set_page_token(page->next_page_token());
     }
-    if (waiting == 0) good("targets", fmt::format("{} known, none of them waits for anybody", seen));
+    if (waiting == 0) good("targets", fmt::format("{} known, none waiting", seen));
   }
 
-  void look_at_clock(const v1::ListTargetsResponse& answer) {
+  void check_clock(const v1::ListTargetsResponse& answer) {
     if (!answer.has_now()) return;  // a daemon of 0.1.0
     const auto theirs = std::chrono::system_clock::time_point(std::chrono::seconds(answer.now().seconds()));
     const auto ours = std::chrono::system_clock::now();
     const auto skew = std::chrono::duration_cast<Duration>(theirs > ours ? theirs - ours : ours - theirs);
     if (skew <= kClockSkewMax) return good("clock", "agrees with the daemon's");
     bad("clock",
-        fmt::format(
-            "the daemon's clock and this machine's differ by {} s; leases are safe, but times in histories mislead",
-            skew.count() / 1'000),
-        "timedatectl   # here, on the daemon's host, and on its store's");
+        fmt::format("the daemon's clock and this machine's differ by {} s; leases are unaffected, but timestamps in "
+                    "the history may be misleading",
+                    skew.count() / 1'000),
+        "timedatectl   # on this host, the daemon's host and the store's host");
   }
 
   [[nodiscard]] std::string readyz(const Endpoint& endpoint) const {
     if (endpoint.port != kGrpcPortDefault)
-      return "journalctl -u syzygyd   # on its host; or ask /readyz at its HTTP port";
+      return "journalctl -u syzygyd   # on the daemon's host; or request /readyz on its HTTP port";
     const std::string& host = endpoint.host;
     return s_.tls ? "curl --insecure https://" + host + ":7410/readyz" : "curl http://" + host + ":7410/readyz";
   }
 
-  bool look_at_daemon() {
+  bool check_daemon() {
     auto endpoints = parse_endpoints(s_.daemon);
     if (!endpoints) {
       bad("daemon", endpoints.error().message, "syzygy doctor --daemon 127.0.0.1:7411");
@@ -135,7 +134,7 @@ class Doctor {
     options.insecure_token = s_.insecure_token;
     options.connect_timeout = kProbeMax;
     bool any = false;
-    for (const Endpoint& endpoint : *endpoints) any = look_at_endpoint(endpoint, options) || any;
+    for (const Endpoint& endpoint : *endpoints) any = check_endpoint(endpoint, options) || any;
     if (!any) return false;
     auto client = Client::open(options);
     if (!client) {
@@ -146,30 +145,31 @@ class Doctor {
     const auto answer =
         client_->list_targets(v1::ListTargetsRequest{}, Bound{BootClock::now() + kProbeMax, &context_.stop});
     if (answer) {
-      look_at_clock(*answer);
+      check_clock(*answer);
       if (!answer->not_ready().empty()) bad("store", answer->not_ready(), readyz(endpoints->front()));
       return true;
     }
     if (answer.error().code == ErrorCode::kUnauthenticated || answer.error().code == ErrorCode::kPermissionDenied) {
-      bad("token", "the daemon refuses this client: " + answer.error().message,
-          "syzygy doctor --token-file /path/to/the/daemon's/token");
+      bad("token", "the daemon rejected this client: " + answer.error().message,
+          "syzygy doctor --token-file /path/to/token");
     } else {
-      const bool store = answer.error().reason.starts_with("STORE_");  // the daemon's own word
+      const bool store = answer.error().reason.starts_with("STORE_");  // these reasons come from the daemon
       bad("daemon",
-          (store ? "it answers, but not its store: " : "it accepts connections, but does not answer: ") +
+          (store ? "the daemon is up, but its store is unavailable: "
+                 : "the daemon accepts connections, but does not respond: ") +
               answer.error().message,
           readyz(endpoints->front()));
     }
     return false;
   }
 
-  bool look_at_endpoint(const Endpoint& endpoint, const ClientOptions& options) {
+  bool check_endpoint(const Endpoint& endpoint, const ClientOptions& options) {
     Probe seen = probe(endpoint, options, kProbeMax);
     if (const std::string at = endpoint.text() + ": "; seen.said.starts_with(at)) seen.said.erase(0, at.size());
     const std::string name = "daemon " + endpoint.text();
     switch (seen.answer) {
       case Answer::kHttp2:
-        look_at_certificate(name, seen);
+        check_certificate(name, seen);
         return true;
       case Answer::kHttp1:
         bad(name, seen.said,
@@ -180,21 +180,22 @@ class Doctor {
         bad(name, seen.said, "systemctl status syzygyd   # on that host; or start it: syzygyd");
         break;
       case Answer::kWantsTls:
-        bad(name, seen.said, typed_here("syzygy doctor --tls --ca-file CA-FILE", s_));
+        bad(name, seen.said, with_connection_flags("syzygy doctor --tls --ca-file CA-FILE", s_));
         break;
       case Answer::kNoTls:
         bad(name, seen.said, "syzygy doctor --daemon " + endpoint.text() + "   # without --tls and --ca-file");
         break;
       case Answer::kUntrusted:
         bad(name, seen.said,
-            typed_here("syzygy doctor --ca-file CA-FILE   # of the authority that signed the daemon's certificate",
-                       s_));
+            with_connection_flags(
+                "syzygy doctor --ca-file CA-FILE   # of the authority that signed the daemon's certificate", s_));
         break;
       case Answer::kExpired:
-        bad(name, seen.said, typed_here("syzygy doctor   # when it is renewed", s_));
+        bad(name, seen.said, with_connection_flags("syzygy doctor   # after renewing the certificate", s_));
         break;
       case Answer::kWrongName:
-        bad(name, seen.said, typed_here("syzygy doctor --server-name NAME   # as the certificate says", s_));
+        bad(name, seen.said,
+            with_connection_flags("syzygy doctor --server-name NAME   # a name in the daemon's certificate", s_));
         break;
       default:
         bad(name, seen.said, "ping " + endpoint.host);
@@ -203,47 +204,47 @@ class Doctor {
     return false;
   }
 
-  void look_at_certificate(const std::string& name, const Probe& seen) {
+  void check_certificate(const std::string& name, const Probe& seen) {
     constexpr std::int64_t kDay = 86'400;
     const std::int64_t left = seen.certificate_ends - std::time(nullptr);
     if (seen.certificate_ends == 0 || left > 14 * kDay) return good(name, seen.said);
     google::protobuf::Timestamp ends;
     ends.set_seconds(seen.certificate_ends);
-    bad(name,
-        fmt::format("its certificate ends on {}, in {} days: put a renewed one in its place", time_text(ends),
-                    left / kDay),
-        "openssl x509 -enddate -noout -in tls.crt   # on the daemon's host, which reads a renewed file by itself");
+    bad(name, fmt::format("its certificate expires on {}, in {} days; renew it", time_text(ends), left / kDay),
+        "openssl x509 -enddate -noout -in tls.crt   # on the daemon's host, which reloads a renewed file "
+        "automatically");
   }
 
-  void look_at_target() {
+  void check_target() {
     v1::GetTargetRequest request;
     request.set_target(s_.target);
     const auto answer = client_->get_target(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
     if (!answer) {
       if (answer.error().code == ErrorCode::kNotFound) {
-        good("target " + s_.target, "the daemon has not heard of it yet: nobody joined");
+        good("target " + s_.target, "not known to the daemon yet; no party has joined");
       } else {
-        bad("target " + s_.target, answer.error().message, typed_here("syzygy status", s_));
+        bad("target " + s_.target, answer.error().message, with_connection_flags("syzygy status", s_));
       }
       return;
     }
     target_ = answer->target();
     if (target_->frozen())
-      bad("target " + s_.target, "it is frozen: its record is of a newer syzygyd, or damaged, or an invariant failed",
+      bad("target " + s_.target,
+          "frozen: its record is damaged, violates an invariant or was written by a newer syzygyd",
           "journalctl -u syzygyd   # names the replay file; please report it");
     if (target_->has_cause()) {
-      if (!target_->frozen() && !look_at_cause(s_.target, target_->cause()))
+      if (!target_->frozen() && !check_cause(s_.target, target_->cause()))
         good("target " + s_.target, target_->cause().text());
       return;
     }
     for (const auto& round : target_->rounds()) {  // a daemon of 0.1.0
       if (round.state() != v1::ROUND_STATE_INDETERMINATE) continue;
-      bad("round " + round.id(), "it is INDETERMINATE and holds the target: " + round.outcome().message(),
-          "syzygy resolve --target " + for_shell(s_.target) + retyped(s_) + " --reason \"...\"");
+      bad("round " + round.id(), "it is INDETERMINATE and blocks the target: " + round.outcome().message(),
+          "syzygy resolve --target " + for_shell(s_.target) + connection_flags(s_) + " --reason \"...\"");
     }
   }
 
-  void look_at_database() {
+  void check_database() {
     for (migration::Finding& finding : migration::diagnose_target(s_.database, target_options(context_)))
       findings_.push_back(std::move(finding));
     if (!target_ || !target_->has_binding()) return;
@@ -258,19 +259,19 @@ class Doctor {
       bad("binding",
           "the target " + s_.target + " is bound to the database " + bound.database() + " (system " +
               bound.system_id() + "), and this is " + mine.database() + " (system " + mine.system_id() + ")",
-          rebind_command(s_, "it has taken the place of the other") + "   # or use another --target");
+          rebind_command(s_, "the database was replaced") + "   # or use another --target");
     } else {
-      good("binding", "the target and the database know each other");
+      good("binding", "the target is bound to this database");
     }
   }
 
-  void look_at_directory() {
+  void check_directory() {
     const auto directory = read_directory(s_.dir, source_options(s_));
     if (!directory) return bad("migrations", directory.error().message, "ls -l " + for_shell(s_.dir));
     good("migrations", fmt::format("{} migrations, the last is {}", directory->size(), directory->back().id.value));
     if (s_.database.empty()) return;
     auto opened = Migrations::open(context_);
-    if (!opened) return;  // said already
+    if (!opened) return;  // already reported
     const auto looked = opened->look();
     if (!looked && looked.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
     const bool disagrees =
@@ -278,13 +279,13 @@ class Doctor {
     if (!looked && !disagrees) return bad("plan", looked.error().message, "syzygy plan --dir " + for_shell(s_.dir));
     if (!looked) {
       return bad("history", "the directory disagrees with the history in the database: " + looked.error().message,
-                 typed_here("syzygy history --database URL", s_));
+                 with_connection_flags("syzygy history --database URL", s_));
     }
     std::string more;
     for (const StepId& id : looked->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",
-                 typed_here("syzygy history --database URL", s_));
+                 with_connection_flags("syzygy history --database URL", s_));
     }
     good("history", fmt::format("agrees with the directory; {} pending", looked->plan.steps.size()));
   }
@@ -295,23 +296,23 @@ class Doctor {
       for (const migration::Finding& f : findings_)
         all.push_back(boost::json::object{{"name", f.name},
                                           {"ok", f.ok},
-                                          {"looked", !passed_over_.contains(f.name)},
+                                          {"looked", !skipped_.contains(f.name)},
                                           {"cause", f.cause},
                                           {"next", f.next}});
       fmt::print("{}\n", boost::json::serialize(boost::json::object{{"findings", all}}));
       return;
     }
     for (const migration::Finding& f : findings_) {
-      const bool passed_over = passed_over_.contains(f.name);
-      fmt::print("{}  {}: {}\n", passed_over ? "--  " : f.ok ? "ok  " : "look", f.name, f.cause);
-      if ((!f.ok || passed_over) && !f.next.empty()) fmt::print("      next: {}\n", indented(f.next));
+      const bool skipped = skipped_.contains(f.name);
+      fmt::print("{}  {}: {}\n", skipped ? "--  " : f.ok ? "ok  " : "FAIL", f.name, f.cause);
+      if ((!f.ok || skipped) && !f.next.empty()) fmt::print("      next: {}\n", indented(f.next));
     }
   }
 
   const Context& context_;
   const Settings& s_;
   std::vector<migration::Finding> findings_;
-  std::set<std::string> passed_over_;
+  std::set<std::string> skipped_;
   std::shared_ptr<Client> client_;
   std::optional<v1::Target> target_;
 };

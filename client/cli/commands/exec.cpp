@@ -1,4 +1,4 @@
-// syzygy exec: any command, once, when every cluster is there.
+// syzygy exec: runs a command once, after the quorum has joined.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,20 +9,20 @@
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
-#include "client/cli/output/words.h"
+#include "client/cli/run/cancellation.h"
 #include "client/cli/run/child.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
-#include "client/cli/run/stop_watch.h"
 
 namespace syzygy::cli {
 namespace {
 
-constexpr Duration kTurn{50};            // between looks at the child and at the reasons to stop it
+constexpr Duration kTurn{50};            // polling interval for the child and the stop conditions
 constexpr Duration kGrace{3'000};        // from SIGTERM to SIGKILL; less than the lock delay
-constexpr Duration kSessionsMax{5'000};  // for the sessions of a stopped child to go
+constexpr Duration kSessionsMax{5'000};  // how long to wait for a stopped child's database sessions to end
 
 class ExecRunner : public Runner {
  public:
@@ -66,11 +66,11 @@ class ExecRunner : public Runner {
     request.round = RoundId{elected.round.id()};
     request.fenced = false;
     request.wait_max = time_left(*session_);
-    const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
+    const Cancellation stop(*session_, Duration{0}, stops_unfenced_run);
     std::string told;
     const auto say = [&](const migration::Progress& p) {
       if (p.kind != migration::Progress::Kind::kWarning) session_->progress(to_proto(args_.plan_hash, 0, p));
-      if (p.text != told) narrate(context_.narrator, "", p);
+      if (p.text != told) print_progress(context_.reporter, "", p);
       told = p.text;
     };
     auto result = target_->claim(request, say, stop.token());
@@ -93,7 +93,7 @@ class ExecRunner : public Runner {
       }
     } else {
       claimed.claim = v1::ConfirmRequest::CLAIM_DECLINED;
-      claimed.reason = "blocked while it claimed";
+      claimed.reason = "blocked while claiming the fence";
     }
     return claimed;
   }
@@ -111,7 +111,7 @@ class ExecRunner : public Runner {
     if (args_.lock_timeout.count() > 0) add_lock_timeout(environment);
     Child child;
     SYZYGY_KILL_POINT("applier.before_step");
-    // This process may have stood still since it was told to run: nothing is started under a token that is lost.
+    // This process may have been paused since it was elected. Never start the command under a lost token.
     if (const Session::MustStop why = session_->must_stop(); why != Session::MustStop::kNo) {
       return left_cleanly(token, reason_of(why) + " before the command was started; nothing was run");
     }
@@ -120,13 +120,13 @@ class ExecRunner : public Runner {
                         "; nothing was run",
                     code);
     }
-    context_.narrator.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
+    context_.reporter.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
     migration::Progress started;
-    started.text = "runs " + args_.child.front();
+    started.text = "running " + args_.child.front();
     session_->progress(to_proto(args_.plan_hash, 0, started));
     const BootTime until = args_.apply_timeout.count() > 0 ? BootClock::now() + args_.apply_timeout : BootTime::max();
     while (!child.ended_within(kTurn)) {
-      context_.narrator.tick();
+      context_.reporter.tick();
       const Session::MustStop why = session_->must_stop();
       if (why != Session::MustStop::kNo) return stopped(child, info, why);
       if (BootClock::now() >= until) return stopped(child, info, Session::MustStop::kRequested);
@@ -134,10 +134,10 @@ class ExecRunner : public Runner {
     SYZYGY_KILL_POINT("applier.after_step");
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(token, session_->incarnation()));
     if (child.code() != 0)
-      return failed(fmt::format("{} ended with code {}", args_.child.front(), child.code()), child.code());
+      return failed(fmt::format("{} exited with code {}", args_.child.front(), child.code()), child.code());
     RunReported done;
     done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
-    done.result.message = args_.child.front() + " ended well";
+    done.result.message = args_.child.front() + " succeeded";
     done.result.steps_done = 1;
     done.result.session_ended = true;
     return done;
@@ -164,12 +164,12 @@ class ExecRunner : public Runner {
   }
 
   static std::string reason_of(Session::MustStop why) {
-    return why == Session::MustStop::kSevered     ? "severed"
+    return why == Session::MustStop::kSevered     ? "aborted"
            : why == Session::MustStop::kRequested ? "stopped"
                                                   : "the lease was lost";
   }
 
-  // Nothing of it runs, and nothing of it can still happen.
+  // REQUIRES: the command and its database sessions are no longer running.
   RunLeft left_cleanly(Token token, std::string reason) {
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(token, session_->incarnation()));
     RunLeft clean;
@@ -180,22 +180,21 @@ class ExecRunner : public Runner {
     return clean;
   }
 
-  // A stopped child is not an ended one: its server session may go on. It counts as ended once no session of its name
-  // is left.
+  // A stopped child's database session may keep running. The run counts as ended only when none of its sessions remain.
   RunEnd stopped(Child& child, const migration::RunInfo& info, Session::MustStop why) {
     const std::string reason = reason_of(why);
-    context_.narrator.say(reason + ": stopping " + args_.child.front());
+    context_.reporter.say(reason + ": stopping " + args_.child.front());
     child.stop(kGrace);
     if (target_ != nullptr) {
       const auto left = target_->end_sessions_of(info, kSessionsMax);
       if (left && left->can_see && left->pids.empty()) {
-        return left_cleanly(info.token, reason + "; the command was stopped, and no session of it is left");
+        return left_cleanly(info.token, reason + "; the command was stopped, and its database sessions have ended");
       }
     }
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
     report.result.message = reason +
-                            ": the command was stopped, but whether its database sessions have ended cannot be seen" +
+                            ": the command was stopped, but the end of its database sessions cannot be verified" +
                             (target_ == nullptr ? " without --database" : "");
     report.exit_code = context_.stop.signal() > 0 ? kExitSignalBase + context_.stop.signal() : kExitIndeterminate;
     return report;
@@ -210,7 +209,7 @@ class ExecRunner : public Runner {
       const char* inherited = std::getenv("PGOPTIONS");
       environment.emplace_back("PGOPTIONS", inherited == nullptr ? option : inherited + (" " + option));
     } else {
-      context_.narrator.warn("--lock-timeout has no effect on " + target_->describe() +
+      context_.reporter.warn("--lock-timeout has no effect on " + target_->describe() +
                              ": it needs a direct connection to PostgreSQL, without a pooler");
     }
   }
@@ -222,22 +221,22 @@ class ExecRunner : public Runner {
   std::optional<Error> barred_;
 };
 
-// Why the target's guard of DDL does not do what --mode asks for; "" where it does.
+// Explains why the target's DDL guard does not satisfy --mode, or returns an empty string if it does.
 std::string guard_lacks(const ExecArgs& args, migration::Target& target) {
   const auto fencing = target.fencing();
   if (!fencing) return fencing.error().message;
   const auto guard = target.ddl_guard();
   if (!guard) return guard.error().message;
-  const std::string install = "; let a superuser run: syzygy guard install --mode " + args.mode + " --database URL";
+  const std::string install = "; as a superuser, run: syzygy guard install --mode " + args.mode + " --database URL";
   if (guard->mode == migration::DdlGuard::Mode::kNone)
-    return target.describe() + " has no guard of DDL, which --mode " + args.mode + " asks for" + install;
-  if (!guard->enabled) return "the guard of DDL in " + target.describe() + " is disabled" + install;
+    return target.describe() + " has no DDL guard, which --mode " + args.mode + " requires" + install;
+  if (!guard->enabled) return "the DDL guard in " + target.describe() + " is disabled" + install;
   if (args.mode == "require" && guard->mode != migration::DdlGuard::Mode::kRequire)
-    return "the guard of DDL in " + target.describe() + " lets DDL without a token pass" + install;
+    return "the DDL guard in " + target.describe() + " allows DDL without a token" + install;
   if (!fencing->outside_transaction)
-    return "a pooler stands between this host and " + target.describe() +
+    return "a connection pooler is in front of " + target.describe() +
            ": it refuses or drops the session settings that carry the token, so --mode " + args.mode +
-           " cannot work; give --database (and the command) the server's own address";
+           " cannot work. Connect both --database and the command directly to the server";
   return "";
 }
 
@@ -250,12 +249,12 @@ int run_command(const Context& context, const ExecArgs& args) {
   if (const int code = require(context, args.plan_hash, "--plan-hash", "build-1234")) return code;
   if (!check_name("plan hash", args.plan_hash)) {
     return fail(context, kExitUsage,
-                fmt::format("--plan-hash is \"{}\", {} bytes; it takes 1 to {} bytes of printable UTF-8, such as a "
-                            "build's id or a hash of what the command would apply",
+                fmt::format("--plan-hash is \"{}\", {} bytes; it must be 1 to {} bytes of printable UTF-8, such as a "
+                            "build ID or a hash of the migrations",
                             printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
   }
   if (s.pre_deploy && s.post_deploy)
-    return fail(context, kExitUsage, "--pre-deploy and --post-deploy exclude each other");
+    return fail(context, kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive");
   if (args.lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
     return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
   std::unique_ptr<migration::Target> target;
@@ -269,7 +268,7 @@ int run_command(const Context& context, const ExecArgs& args) {
         return fail(context, kExitDatabase, lacks);
     }
   } else if (args.mode != "settings") {
-    return fail(context, kExitUsage, "--mode " + args.mode + " needs --database: the guard of DDL is looked for there");
+    return fail(context, kExitUsage, "--mode " + args.mode + " needs --database to check for the DDL guard");
   }
   int code = 0;
   const auto client = open_client(context, code);
@@ -280,7 +279,7 @@ int run_command(const Context& context, const ExecArgs& args) {
   options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };
   Session session(client, std::move(options), &context.stop);
   runner.attach(session);
-  return finish(drive(session, runner, context), context.narrator, s);
+  return finish(drive(session, runner, context), context.reporter, s);
 }
 
 }  // namespace syzygy::cli

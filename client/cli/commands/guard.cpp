@@ -1,4 +1,4 @@
-// syzygy guard: the event trigger in a PostgreSQL target that refuses DDL of stale wrapped tools.
+// syzygy guard: manages the PostgreSQL event trigger that rejects DDL from stale `exec` runs.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -6,7 +6,7 @@
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
@@ -26,9 +26,9 @@ int show(const Context& context, migration::Target& target) {
     return kExitOk;
   }
   fmt::print("{}: {}{}{}\n", target.describe(),
-             guard->mode == DdlGuard::Mode::kNone ? "no guard of DDL" : "guard of DDL, mode " + mode,
-             guard->roles.empty() ? "" : ", not for " + joined(guard->roles),
-             guard->enabled ? "" : " (DISABLED: it refuses nothing)");
+             guard->mode == DdlGuard::Mode::kNone ? "no DDL guard" : "DDL guard, mode " + mode,
+             guard->roles.empty() ? "" : ", except for " + joined(guard->roles),
+             guard->enabled ? "" : " (DISABLED: all DDL is allowed)");
   return kExitOk;
 }
 
@@ -36,11 +36,14 @@ int install(const Context& context, const GuardArgs& args, migration::Target& ta
   const Settings& s = context.settings;
   DdlGuard guard{args.mode == "require" ? DdlGuard::Mode::kRequire : DdlGuard::Mode::kReject, args.allow_roles, true};
   if (guard.mode == DdlGuard::Mode::kReject && !guard.roles.empty()) {
-    return fail(context, kExitUsage, "--allow-role lets DDL pass that has no token: it needs --mode require");
+    return fail(context, kExitUsage,
+                "--allow-role needs --mode require, the only mode that refuses DDL without a token");
   }
   for (const std::string& role : guard.roles) {
     if (role.empty() || role.find(',') != std::string::npos) {
-      return fail(context, kExitUsage, "\"" + legible(role) + "\" cannot be given with --allow-role");
+      return fail(
+          context, kExitUsage,
+          "\"" + legible(role) + "\" is not valid for --allow-role: a role name must not be empty or contain a comma");
     }
   }
   const auto script = target.ddl_guard_script(guard);
@@ -59,7 +62,7 @@ int install(const Context& context, const GuardArgs& args, migration::Target& ta
 int remove(const Context& context, migration::Target& target) {
   const auto removed = target.remove_ddl_guard(actor_of(context.settings), context.settings.reason);
   if (!removed) return fail(context, kExitDatabase, removed.error().message);
-  fmt::print("{}: {}\n", target.describe(), *removed ? "the guard of DDL was removed" : "there was no guard of DDL");
+  fmt::print("{}: {}\n", target.describe(), *removed ? "removed the DDL guard" : "no DDL guard to remove");
   return kExitOk;
 }
 

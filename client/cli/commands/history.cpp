@@ -1,4 +1,4 @@
-// syzygy history: what stands in the target, or what the daemon saw; adopt, accept and repair.
+// syzygy history: shows the database's migration history or the daemon's events; also adopt, accept and repair.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
@@ -59,7 +59,7 @@ int of_database(const Context& context) {
                boost::json::serialize(boost::json::object{{"history", steps}, {"audit", acts}, {"kept_table", stays}}));
     return kExitOk;
   }
-  if (history->empty()) fmt::print("{}: no migration was ever applied by syzygy\n", (*target)->describe());
+  if (history->empty()) fmt::print("{}: Syzygy has not applied any migrations\n", (*target)->describe());
   for (const auto& e : *history) {
     fmt::print("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
                e.id.value, e.stage ? to_string(*e.stage) : "-", duration_text(e.took), e.token.value, e.who,
@@ -140,7 +140,7 @@ int adopt(const Context& context, const HistoryArgs& args) {
     what += (what.empty() ? "" : " and ") + std::string("the revert of ") + count(adopted->reverted.size());
   }
   fmt::print("adopted {} from {}{}\n", what, adopted->from,
-             adopted->kept ? "; its table is kept together with ours from now on" : "");
+             adopted->kept ? "; Syzygy will keep that table up to date" : "");
   return kExitOk;
 }
 
@@ -168,12 +168,13 @@ int accept(const Context& context, const HistoryArgs& args) {
 int repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
-  if (const int code = require(context, s.reason, "--reason", "looked: the index is INVALID, dropped it")) return code;
+  if (const int code = require(context, s.reason, "--reason", "dropped the INVALID index")) return code;
   auto target = migration::open_target(s.database, target_options(context));
   if (!target) return fail(context, kExitDatabase, target.error().message);
   const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
   if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error().message);
-  fmt::print("repaired {}, which round {} began: it may run again\n", mark->id.value, mark->round.value);
+  fmt::print("repaired {}, which was interrupted in round {}; it can now run again\n", mark->id.value,
+             mark->round.value);
   return kExitOk;
 }
 
@@ -185,9 +186,8 @@ int run_command(const Context& context, const HistoryArgs& args) {
   if (context.settings.subcommand == "repair") return repair(context, args);
   if (!context.settings.database.empty()) return of_database(context);
   if (context.settings.target.empty()) {
-    return fail(
-        context, kExitUsage,
-        "say whose history: --database URL for what stands in the target, or --target NAME for what the daemon saw");
+    return fail(context, kExitUsage,
+                "pass --database URL for the applied migrations, or --target NAME for the daemon's events");
   }
   return of_daemon(context);
 }

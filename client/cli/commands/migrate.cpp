@@ -6,14 +6,14 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/plan.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/cancellation.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
-#include "client/cli/run/ending.h"
 #include "client/cli/run/migrations.h"
-#include "client/cli/run/stop_watch.h"
+#include "client/cli/run/process_exit.h"
 
 namespace syzygy::cli {
 namespace {
@@ -30,12 +30,12 @@ class NativeRunner : public Runner {
     if (!looked) return std::unexpected(looked.error());
     if (const std::string why = why_everything(context_.settings, looked->plan);
         cause == ReadCause::kFirst && !why.empty()) {
-      context_.narrator.say(why);
+      context_.reporter.say(why);
     }
     auto identity = migrations_.target().identity(looked->snapshot);
     if (!identity) return std::unexpected(identity.error());
     named_ = looked->snapshot.target == context_.settings.target;
-    other_stage_ = other_stage_pending(looked->plan);
+    deferred_ = deferred_text(looked->plan);
     for (const Step& step : looked->plan.plan.steps) {
       if (step.stage == Stage::kUnknown) last_unknown_ = step.id;
     }
@@ -59,22 +59,25 @@ class NativeRunner : public Runner {
   }
 
   void explain(Ended& ended) const {
-    if (ended.outcome == "nothing_pending" && !other_stage_.empty()) ended.message = other_stage_;
-    // A daemon of 0.1.0 knows no unknown stage, and says so in words that are the API's: here is what to do.
+    if (ended.outcome == "nothing_pending" && !deferred_.empty())
+      ended.message = count_text(0, !context_.settings.revert_to.empty()) + deferred_;
+    const bool applied = ended.outcome == "applied" || ended.outcome == "already_applied";
+    if (applied && ended.round && ended.round->state() == v1::ROUND_STATE_SUCCEEDED) {
+      ended.message = summary_text(*ended.round, context_.settings.party, deferred_);
+    }
+    // A 0.1.0 daemon rejects an unknown stage with an API-level error. Replace it with advice.
     if (last_unknown_.empty() || !ended.message.contains(".stage has the value 4, which this daemon does not know"))
       return;
-    ended.message =
-        "the daemon is older than this syzygy (it is 0.1.0), and takes no migration whose stage nobody has said, such "
-        "as " +
-        last_unknown_.value + ". Upgrade syzygyd; or let every cluster pass --stages-after " + last_unknown_.value +
-        ", which says that up to there no stage is asked for";
+    ended.message = "the daemon is version 0.1.0, which does not accept migrations of unknown stage, such as " +
+                    last_unknown_.value + ". Upgrade syzygyd, or pass --stages-after " + last_unknown_.value +
+                    " in every cluster, so that migrations up to that one need no stage";
   }
 
   void await_replicas(Ended& ended) {
     if (ended.exit_code != kExitOk) return;
     const auto replayed = migrations_.await_replicas(context_);
     if (replayed) return;
-    context_.narrator.say(ended.message);
+    context_.reporter.say(ended.message);
     ended.exit_code = context_.stop.signal() != 0 ? kExitSignalBase + context_.stop.signal() : kExitDatabase;
     ended.outcome = "replica_behind";
     ended.message = replayed.error().message;
@@ -100,7 +103,7 @@ class NativeRunner : public Runner {
     fenced_ = true;
     for (const auto& step : elected.round.plan().steps())
       fenced_ = fenced_ && (step.atomic() || fencing->outside_transaction);
-    if (!fenced_) context_.narrator.warn("steps outside a transaction run unfenced here: " + fencing->why_not);
+    if (!fenced_) context_.reporter.warn("non-transactional steps will run without the fence: " + fencing->why_not);
 
     migration::ClaimRequest request;
     request.token = elected.token;
@@ -110,7 +113,7 @@ class NativeRunner : public Runner {
     request.policy =
         args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
     request.wait_max = std::min(database_wait_limit(context_.settings), time_left(*session_));
-    const StopWatch stop(*session_, Duration{0}, heeded_by_unfenced);
+    const Cancellation stop(*session_, Duration{0}, stops_unfenced_run);
     const auto on_progress = [this](const migration::Progress& progress) { report({}, 0, progress); };
     auto result = migrations_.target().claim(request, on_progress, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
@@ -124,7 +127,7 @@ class NativeRunner : public Runner {
     }
     if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result))
       return decline("blocked by " + blocked->blocker.session);
-    if (std::holds_alternative<migration::ClaimCancelled>(result)) return decline("stopped while it claimed");
+    if (std::holds_alternative<migration::ClaimCancelled>(result)) return decline("stopped while claiming the fence");
 
     SYZYGY_KILL_POINT("applier.claimed");
     const auto& complete = std::get<migration::Claimed>(result);
@@ -133,9 +136,9 @@ class NativeRunner : public Runner {
     const Plan plan = from_proto(TargetName{context_.settings.target}, elected.round.plan());
     claimed.finding = finding_of(migration::compare(plan, request.round, complete.snapshot, complete.previous),
                                  request.round, complete.snapshot);
-    // The plan is computed again from what the claim showed: what is applied is what is pending now, or nothing.
+    // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
     auto again = migrations_.plan(complete.snapshot);
-    if (!again) return decline("the plan cannot be made any more: " + again.error().message);
+    if (!again) return decline("could not recompute the plan: " + again.error().message);
     steps_ = std::move(again->steps);
     first_deployment_ = !again->beginning.empty() && again->plan.stage == PlanStage::kAll;
     if (!elected.round.recovery() && claimed.finding->kind() == v1::Finding::KIND_WHOLE && again->plan != plan) {
@@ -159,14 +162,14 @@ class NativeRunner : public Runner {
     request.pending = steps_;
     request.settle_max = database_wait_limit(context_.settings);
 
-    migration::RunObserver observer = narrating_observer(context_.narrator, plan);
+    migration::RunObserver observer = printing_observer(context_.reporter, plan);
     observer.on_step = [&](std::size_t index) {
       session_->progress(to_proto(plan.steps[index].id.value, index, migration::Progress{}));
     };
     observer.on_progress = [&](std::size_t index, const migration::Progress& progress) {
       report(plan.steps[index].id.value, index, progress);
     };
-    const StopWatch stop(*session_, args_.apply_timeout, fenced_ ? heeded_by_fenced : heeded_by_unfenced);
+    const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
     const migration::RunSummary summary = migration::apply_steps(migrations_.target(), request, observer, stop.token());
     const Stopping at{info, plan, summary.index, stop};
     return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
@@ -178,12 +181,12 @@ class NativeRunner : public Runner {
     const migration::RunInfo& info;
     const Plan& plan;
     std::size_t index;
-    const StopWatch& stop;
+    const Cancellation& stop;
 
     [[nodiscard]] const std::string& step() const { return plan.steps[index].id.value; }
   };
 
-  // Each statement was answered: whoever claims after an unfenced run need not ask what became of it.
+  // Records that every statement of an unfenced run completed, so that the next claim need not check its sessions.
   void ended_by_itself(const migration::RunInfo& info) {
     if (!fenced_) static_cast<void>(migrations_.target().mark_ended(info.token, info.incarnation));
   }
@@ -195,13 +198,13 @@ class NativeRunner : public Runner {
     done.result.steps_done = static_cast<std::uint32_t>(at.plan.steps.size());
     done.result.in_target = completed.outcome_written;
     done.result.session_ended = true;
-    done.outcome_stands = completed.outcome_written;
+    done.outcome_committed = completed.outcome_written;
     return done;
   }
 
   // The daemon elects again, and the next claim compares the whole plan with the history.
   RunEnd end_of(const migration::Changed& changed, const Stopping&) {
-    context_.narrator.warn(changed.detail);
+    context_.reporter.warn(changed.detail);
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_CHANGED;
     report.result.message = changed.detail;
@@ -234,7 +237,7 @@ class NativeRunner : public Runner {
     }
     const bool severed = session_->must_stop() == Session::MustStop::kSevered;
     RunLeft left;
-    left.reason = severed ? "severed" : "stopped on a signal";
+    left.reason = severed ? "aborted" : "interrupted by a signal";
     left.signal = context_.stop.signal();
     // After a signal no new connection is opened. Without a finding, the next claim reads the history instead.
     if (const auto snapshot = migrations_.target().snapshot(at.info.round)) {
@@ -242,7 +245,7 @@ class NativeRunner : public Runner {
           finding_of(migration::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
     } else if (severed && !cancelled.nothing_left) {
       // A severed round has no next claim, and leaving would record it as failed.
-      return RunLost{"severed during non-transactional step " + at.step() +
+      return RunLost{"aborted during non-transactional step " + at.step() +
                          ", and its state cannot be read: " + snapshot.error().message,
                      std::nullopt};
     }
@@ -250,7 +253,7 @@ class NativeRunner : public Runner {
   }
 
   static RunEnd end_of(const migration::NotPending&, const Stopping& at) {
-    return failed(at, "step " + at.step() + " of the round is not pending here any more; nothing of it was run");
+    return failed(at, "step " + at.step() + " is no longer pending in this database, and was not run");
   }
 
   RunEnd end_of(const migration::ConnectionUnstable& unstable, const Stopping& at) {
@@ -268,13 +271,14 @@ class NativeRunner : public Runner {
 
   RunEnd end_of(const migration::Unsettled& unsettled, const Stopping& at) {
     if (context_.stop.signal() != 0) {
-      // Behind a fence that is no riddle: whoever claims next waits for the old session, and looks.
-      return RunLost{"left while the database did not answer; step " + at.step() +
-                         " is rolled back unless its COMMIT had arrived, and the next syzygy migrate finds out",
-                     kExitSignalBase + context_.stop.signal()};
+      // The fence makes this recoverable: the next claim waits for the old session and then reads the history.
+      return RunLost{
+          "interrupted while the database was not responding; step " + at.step() +
+              " is rolled back unless its COMMIT reached the server. The next syzygy migrate will determine which",
+          kExitSignalBase + context_.stop.signal()};
     }
     const std::string why = unsettled.why         ? unsettled.why->message
-                            : at.stop.timed_out() ? "the database did not answer when --apply-timeout was over"
+                            : at.stop.timed_out() ? "the database was not responding when --apply-timeout expired"
                                                   : "the database cannot be reached";
     return RunLost{unsettled_text(at.step(), why), std::nullopt};
   }
@@ -293,21 +297,21 @@ class NativeRunner : public Runner {
   // To the terminal and to the daemon. `step` is empty during the claim.
   void report(const std::string& step, std::size_t index, const migration::Progress& progress) {
     using Kind = migration::Progress::Kind;
-    narrate(context_.narrator, step, progress);
+    print_progress(context_.reporter, step, progress);
     if (progress.kind == Kind::kWarning) return;
-    // That the only statement runs is news only to who was told that it waits.
+    // The start of a step's only statement is worth sending only if the step was reported as blocked.
     const bool was_blocked = std::exchange(blocked_, progress.kind == Kind::kBlocked);
     if (progress.kind == Kind::kStatement && progress.total <= 1 && !was_blocked) return;
     session_->progress(to_proto(step, index, progress));
     if (progress.blocker) say_what_ends(progress.blocker->pid);
   }
 
-  // Once for each holder that stays, in the words that the daemon has for the other pipelines.
+  // Prints the daemon's explanation, which the other pipelines also see, once per blocking session.
   void say_what_ends(int holder) {
     const auto view = session_->view();
     if (view == nullptr || view->cause().lock().pid() != holder || holder == 0) return;
     if (std::exchange(holder_told_, holder) != holder)
-      context_.narrator.say(cause_text(view->cause(), typed_by(context_.settings)));
+      context_.reporter.say(cause_text(view->cause(), command_completer(context_.settings)));
   }
 
   const Context& context_;
@@ -315,12 +319,12 @@ class NativeRunner : public Runner {
   Migrations migrations_;
   Session* session_ = nullptr;
   int holder_told_ = 0;
-  bool blocked_ = false;     // the last progress was kBlocked
-  bool named_ = false;       // the fence row already has the target's name
-  std::string other_stage_;  // see other_stage_pending()
+  bool blocked_ = false;  // the last progress was kBlocked
+  bool named_ = false;    // the fence row already has the target's name
+  std::string deferred_;  // see deferred_text()
   bool fenced_ = true;
   bool first_deployment_ = false;
-  StepId last_unknown_;  // of the steps that were read last
+  StepId last_unknown_;  // the last step read whose stage is unknown
   std::optional<Error> barred_;
   std::vector<PlannedStep> steps_;
 };
@@ -336,7 +340,7 @@ int run_command(const Context& context, const MigrateArgs& args) {
   }
   if (s.pre_deploy && s.post_deploy) {
     return fail(context, kExitUsage,
-                "--pre-deploy and --post-deploy exclude each other; leave both out to apply whatever is pending");
+                "--pre-deploy and --post-deploy are mutually exclusive; omit both to apply all pending migrations");
   }
   if (!args.plan_only && !args.break_glass) {
     if (const int code = require(context, s.party, "--party", "eu-west")) return code;
@@ -350,7 +354,7 @@ int run_command(const Context& context, const MigrateArgs& args) {
     if (!looked) return fail(context, plan_exit_code(looked.error()), looked.error().message);
     return show_plan(context, opened->describe(), looked->plan);
   }
-  // It connects to the daemon while the database is read.
+  // The client connects in the background while the database is read.
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
@@ -363,7 +367,7 @@ int run_command(const Context& context, const MigrateArgs& args) {
   Ended ended = drive(session, runner, context);
   runner.explain(ended);
   runner.await_replicas(ended);
-  return finish(ended, context.narrator, s);
+  return finish(ended, context.reporter, s);
 }
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// syzygy sever, leave, resolve: what an operator does about a round.
+// syzygy sever, leave, resolve: operator actions on a round.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,9 +7,9 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
@@ -21,7 +21,7 @@ Bound bound(const Context& context) { return {BootClock::now() + context.setting
 
 void show(const Context& context, const v1::Target& target) {
   fmt::print("{}", context.settings.output == "json" ? to_json(target) + "\n"
-                                                     : target_report(target, typed_by(context.settings)));
+                                                     : target_report(target, command_completer(context.settings)));
 }
 
 const v1::Round* indeterminate(const v1::Target& target, const std::string& id) {
@@ -31,15 +31,16 @@ const v1::Round* indeterminate(const v1::Target& target, const std::string& id) 
   return nullptr;
 }
 
-// Only the database that the target is bound to can say how its round ended.
+// Checks that this is the database bound to the target. No other database can show the round's outcome.
 Result<void> is_the_targets(const Context& context, migration::Target& target, const v1::Target& seen) {
   const auto identity = target.identity();
   if (!identity) return std::unexpected(identity.error());
   const v1::Binding mine = binding_of(*identity, context.settings.application);
   if (mine.minted_id().empty()) {
     return failure(ErrorCode::kFailedPrecondition, "TARGET_NOT_BOUND",
-                   target.describe() + " holds nothing of Syzygy's, so it cannot say how the round ended; give " +
-                       context.settings.target + "'s own database, or, where it has none, --attest-stopped alone");
+                   target.describe() +
+                       " has no Syzygy tables, so it cannot show the round's outcome. Pass the database of " +
+                       context.settings.target + ", or --attest-stopped without --database if the target has none");
   }
   const v1::Binding& bound = seen.binding();
   if (!seen.has_binding() || (mine.minted_id() == bound.minted_id() && mine.system_id() == bound.system_id() &&
@@ -49,10 +50,10 @@ Result<void> is_the_targets(const Context& context, migration::Target& target, c
   return failure(ErrorCode::kFailedPrecondition, "TARGET_BOUND_ELSEWHERE",
                  context.settings.target + " is bound to the database " + bound.database() + " (system " +
                      bound.system_id() + "), and " + target.describe() +
-                     " is another one; give --database the target's own");
+                     " is a different database; pass the bound one with --database");
 }
 
-// Claims the fence with the operator's token and reads whether the round's outcome stands there.
+// Claims the fence with the operator's token, and reads the round's outcome if the database has recorded it.
 Result<void> claim_and_read(const Context& context, migration::Target& target, const std::string& round,
                             v1::ResolveRequest& finish) {
   migration::ClaimRequest request;
@@ -60,21 +61,22 @@ Result<void> claim_and_read(const Context& context, migration::Target& target, c
   request.incarnation = IncarnationId{finish.request().incarnation()};
   request.round = RoundId{round};
   request.wait_max = Duration{60'000};
-  const auto result =
-      target.claim(request, [&](const migration::Progress& p) { narrate(context.narrator, "", p); }, context.quit);
+  const auto result = target.claim(
+      request, [&](const migration::Progress& p) { print_progress(context.reporter, "", p); }, context.quit);
   if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
   if (const auto* refused = std::get_if<migration::ClaimRefused>(&result)) {
     return failure(ErrorCode::kAborted, "CLAIM_REFUSED",
-                   "the target's row holds token " + std::to_string(refused->row.token.value) +
-                       ", above this resolution's " + std::to_string(finish.token()) + "; run syzygy resolve again");
+                   "the fence row has token " + std::to_string(refused->row.token.value) +
+                       ", which is newer than this command's token " + std::to_string(finish.token()) +
+                       "; run syzygy resolve again");
   }
   if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&result)) {
-    return failure(
-        ErrorCode::kUnavailable, "CLAIM_BLOCKED",
-        "a session still runs in the target (" + blocked->blocker.session + "); end it, then run syzygy resolve again");
+    return failure(ErrorCode::kUnavailable, "CLAIM_BLOCKED",
+                   "a session is still running in the database (" + blocked->blocker.session +
+                       "); end it, then run syzygy resolve again");
   }
   const auto* claimed = std::get_if<migration::Claimed>(&result);
-  if (claimed == nullptr) return failure(ErrorCode::kCancelled, "STOPPED", "stopped while it claimed the target");
+  if (claimed == nullptr) return failure(ErrorCode::kCancelled, "STOPPED", "stopped while claiming the fence");
   finish.set_claimed(true);
   if (claimed->snapshot.outcome) {
     auto& found = *finish.mutable_found();
@@ -95,8 +97,8 @@ migration::RunInfo run_of(const v1::ResolveRequest& finish) {
   return run;
 }
 
-// The operator has looked: what the round left half-way may run again, and so may what a round left half-way that the
-// store has lost. REQUIRES: claimed and attested.
+// Allows this round's interrupted steps to run again, and those of any round that the store has lost. REQUIRES: claimed
+// and attested.
 Result<void> settle_begun(const Context& context, migration::Target& target, const Plan& plan,
                           const v1::ResolveRequest& finish) {
   std::vector<StepId> steps;
@@ -105,7 +107,7 @@ Result<void> settle_begun(const Context& context, migration::Target& target, con
   const auto settled = target.settle_begun(run_of(finish), steps, finish.reason());
   if (!settled) return std::unexpected(settled.error());
   for (const migration::BegunStep& mark : *settled) {
-    context.narrator.say("step " + mark.id.value + " is not in the history, and will be done again");
+    context.reporter.say("step " + mark.id.value + " is not in the history, and will run again");
   }
   return {};
 }
@@ -143,13 +145,13 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
     run.directory = std::move(*directory);
     const bool last = &step == &plan.steps.back();
     if (auto recorded = target.record_begun(run, step, last, finish.reason()); !recorded) return recorded;
-    context.narrator.say("recorded step " + step.id.value +
+    context.reporter.say("recorded step " + step.id.value +
                          (step.direction == Direction::kUp ? " as applied" : " as reverted"));
     snapshot = target.snapshot();
   }
   if (!snapshot) return std::unexpected(snapshot.error());
   if (const auto missing = migration::first_missing(plan, *snapshot)) {
-    context.narrator.say("step " + missing->value + " of this round is still pending, so the round ends as failed");
+    context.reporter.say("step " + missing->value + " of this round is still pending, so the round ends as failed");
     finish.set_verdict(v1::ROUND_STATE_FAILED);
   }
   return {};
@@ -184,8 +186,7 @@ int run_command(const Context& context, const SeverArgs& args) {
 
 int run_command(const Context& context, const LeaveArgs& args) {
   if (const int code = require(context, context.settings.target, "--target", "orders-prod")) return code;
-  if (const int code = require(context, args.incarnation, "--incarnation", "as syzygy status --output json names it"))
-    return code;
+  if (const int code = require(context, args.incarnation, "--incarnation", "ID")) return code;
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
@@ -193,14 +194,14 @@ int run_command(const Context& context, const LeaveArgs& args) {
   request.mutable_request()->set_incarnation(args.incarnation);
   request.mutable_request()->set_sequence(kOperatorSequence);
   request.set_target(context.settings.target);
-  request.set_reason("taken out by " + actor_of(context.settings) +
+  request.set_reason("removed by " + actor_of(context.settings) +
                      (context.settings.reason.empty() ? "" : ": " + context.settings.reason));
   const auto answer = client->leave(request, bound(context));
   if (!answer) return fail(context, answer.error());
   if (!in_a_round(answer->target(), args.incarnation)) {
     return fail(context, kExitUsage,
                 "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target +
-                    "; syzygy status --target " + context.settings.target + " --output json names those that are");
+                    "; syzygy status --target " + context.settings.target + " --output json lists the incarnation IDs");
   }
   show(context, answer->target());
   return kExitOk;
@@ -209,11 +210,11 @@ int run_command(const Context& context, const LeaveArgs& args) {
 int run_command(const Context& context, const ResolveArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (const int code = require(context, s.reason, "--reason", "looked: the index is built")) return code;
+  if (const int code = require(context, s.reason, "--reason", "verified that the index is built")) return code;
   if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
     return fail(context, kExitUsage,
-                "pass --database, so that the target itself can say how the round ended, or --attest-database-gone if "
-                "it no longer exists. Of a command that has none, look how it ended, then: syzygy resolve "
+                "pass --database to read the round's outcome from it, or --attest-database-gone if it no longer "
+                "exists. For a command without a database, check how it ended, then run: syzygy resolve "
                 "--attest-stopped --as failed (or --as succeeded)");
   }
   int code = 0;
@@ -265,9 +266,9 @@ int run_command(const Context& context, const ResolveArgs& args) {
   const bool attested = args.attest_stopped || args.attest_database_gone;
   if (!finish.has_found() && (args.verdict.empty() || !attested)) {
     return fail(context, kExitUsage,
-                "the target does not say how the round ended; look at the database, make sure that processes and "
-                "sessions of the lost run are gone, then: syzygy resolve --attest-stopped --as failed (or, if it did "
-                "all that it should, --as succeeded)");
+                "the round's outcome is not recorded in the database. Inspect the database and make sure that the lost "
+                "run's processes and sessions have stopped, then run: syzygy resolve --attest-stopped --as failed (or "
+                "--as succeeded, if the run completed)");
   }
   if (target != nullptr && !finish.has_found()) {
     // Before the daemon unblocks the target, so that the next applier already sees the decision.
@@ -280,8 +281,8 @@ int run_command(const Context& context, const ResolveArgs& args) {
   const auto answer = client->resolve(finish, bound(context));
   if (!answer) return fail(context, answer.error());
   if (finish.verdict() == v1::ROUND_STATE_FAILED && !finish.has_found()) {
-    context.narrator.say(
-        "each party of the round is told once that it failed; its run after that applies what is pending");
+    context.reporter.say(
+        "each party of the round receives this failure once; its next run after that applies the pending migrations");
   }
   show(context, answer->target());
   return kExitOk;

@@ -1,4 +1,4 @@
-// syzygy plan: what runs now, what is held back, and why. The engine is that of `syzygy migrate`.
+// syzygy plan: shows which migrations would run, which are deferred, and why. Uses the same planner as `migrate`.
 #include "client/cli/commands/plan.h"
 
 #include <fmt/format.h>
@@ -53,7 +53,7 @@ int refuse(const Context& context, const Error& error) {
   return fail(context, plan_exit_code(error), error.message);
 }
 
-// What stands on the revision counts as applied.
+// Treats the migrations in the git revision as applied.
 Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,
                                             const std::vector<Migration>& migrations) {
   auto changed = changed_since(settings.dir, args.since);
@@ -70,16 +70,13 @@ Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const Plan
 
 std::string why_everything(const Settings& settings, const MigrationPlan& plan) {
   if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
-  return "--pre-deploy applies the steps of both stages here: " + plan.beginning +
-         ", so no old code runs that could miss anything";
+  return "--pre-deploy applies both stages: " + plan.beginning + ", so no old code is running";
 }
 
-std::string other_stage_pending(const MigrationPlan& plan) {
-  if (!plan.steps.empty() || plan.held_back.empty()) return "";
-  const std::size_t more = plan.held_back.size() - 1;
-  return fmt::format("nothing to do in this stage; {}{} pending for {}", shown(plan.held_back.front().id.value),
-                     more == 0 ? " is" : fmt::format(" and {} more are", more),
-                     plan.plan.stage == PlanStage::kPreDeploy ? "--post-deploy" : "--pre-deploy");
+std::string deferred_text(const MigrationPlan& plan) {
+  if (plan.held_back.empty()) return "";
+  return fmt::format(", {} deferred to {}", plan.held_back.size(),
+                     plan.plan.stage == PlanStage::kPreDeploy ? "post-deploy" : "pre-deploy");
 }
 
 int show_plan(const Context& context, const std::string& where, const MigrationPlan& plan) {
@@ -116,7 +113,7 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
                to_string(step.step.stage), step.step.atomic ? "in a transaction     " : "outside a transaction",
                shown(step.decision.why));
   }
-  for (const HeldBack& back : plan.held_back) fmt::print("  held back {}: {}\n", shown(back.id.value), shown(back.why));
+  for (const HeldBack& back : plan.held_back) fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
   for (const StepId& id : plan.not_in_directory)
     fmt::print("  applied, but not in this directory (an older image?): {}\n", shown(id.value));
   if (!hash.empty()) fmt::print("plan hash {}\n", hash);
@@ -130,25 +127,26 @@ int run_command(const Context& context, const PlanArgs& args) {
   Settings settings = context.settings;
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
-    return fail(context, kExitUsage,
-                "the migrations directory is missing: syzygy plan migrations/, or dir = \"migrations\" in syzygy.toml");
+    return fail(
+        context, kExitUsage,
+        "no migrations directory was given: run syzygy plan migrations/, or set dir = \"migrations\" in syzygy.toml");
   }
   if (settings.pre_deploy && settings.post_deploy) {
     return fail(context, kExitUsage,
-                "--pre-deploy and --post-deploy exclude each other; leave both out to see whatever is pending");
+                "--pre-deploy and --post-deploy are mutually exclusive; omit both to show all pending migrations");
   }
   if (!settings.database.empty() && !args.since.empty()) {
     return fail(context, kExitUsage,
-                "--since says what counts as applied where no database does; leave out --since or --database");
+                "--since and --database are mutually exclusive: both determine which migrations count as applied");
   }
   if (!settings.database.empty()) {
-    auto opened = Migrations::open({settings, context.narrator, context.stop, context.quit});
+    auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
     if (!opened) return refuse(context, opened.error());
     auto looked = opened->look();
     if (!looked) return refuse(context, looked.error());
     const int code = show_plan(context, opened->describe(), looked->plan);
     if (settings.target.empty() && settings.output == "text" && !looked->plan.steps.empty()) {
-      context.narrator.say("the plan hash needs --target, the name that the clusters share");
+      context.reporter.say("the plan hash needs --target, the name that the clusters share");
     }
     return code;
   }
@@ -159,16 +157,16 @@ int run_command(const Context& context, const PlanArgs& args) {
   const auto migrations = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
   const std::string format = listing ? project_of(*listing, source).format : "";
   listing = Listing{};  // its texts may be large
-  for (const std::string& note : notes) context.narrator.say(note);
+  for (const std::string& note : notes) context.reporter.say(note);
   if (!migrations) return refuse(context, migrations.error());
-  for (const std::string& why : unmatched(settings.stages, *migrations)) context.narrator.warn(why);
+  for (const std::string& why : unmatched(settings.stages, *migrations)) context.reporter.warn(why);
   std::vector<AppliedStep> applied;
   if (!args.since.empty()) {
     auto on_revision = applied_on(settings, args, *migrations);
     if (!on_revision) return fail(context, kExitUsage, on_revision.error().message);
     applied = std::move(*on_revision);
   } else if (!settings.revert_to.empty()) {
-    // Without a history: the way back from the whole directory.
+    // Without a history, assume that the whole directory is applied.
     for (const Migration& migration : *migrations) {
       applied.push_back({migration.id, migration.up.content, std::nullopt});
     }
@@ -178,7 +176,7 @@ int run_command(const Context& context, const PlanArgs& args) {
     plan.error().message = in_words_of(format, plan.error().message);
     return refuse(context, plan.error());
   }
-  const std::string where = !args.since.empty()           ? "what " + args.since + " lacks"
+  const std::string where = !args.since.empty()           ? "migrations added since " + args.since
                             : !settings.revert_to.empty() ? "as if all were applied (no --database)"
                                                           : "as on an empty database (no --database)";
   return show_plan(context, where, *plan);

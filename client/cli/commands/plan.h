@@ -1,4 +1,4 @@
-// plan.h - how a plan is shown: the same for `syzygy plan` and `syzygy migrate --plan`.
+// plan.h - prints a plan, for both `syzygy plan` and `syzygy migrate --plan`.
 #pragma once
 
 #include <string>
@@ -8,13 +8,13 @@
 
 namespace syzygy::cli {
 
-// Why --pre-deploy applies what belongs behind the deployment as well; empty: it does not.
+// Explains why --pre-deploy also applies post-deploy migrations. Empty if it does not.
 std::string why_everything(const Settings& settings, const MigrationPlan& plan);
 
-// `where`: what the plan is for, in words: "postgresql://db/orders". Gives the exit code.
+// `where` describes what the plan is for, such as "postgresql://db/orders". Returns the exit code.
 int show_plan(const Context& context, const std::string& where, const MigrationPlan& plan);
 
-// The last line of a run whose stage has nothing to apply while the other stage has; otherwise empty.
-std::string other_stage_pending(const MigrationPlan& plan);
+// The end of a run's summary, such as ", 1 deferred to post-deploy". Empty if the plan defers nothing.
+std::string deferred_text(const MigrationPlan& plan);
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// syzygy presence: who runs which release of a target's application, and what an operator says about the release gate.
+// syzygy presence: lists the running releases of a target's application, and controls the release gate.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -8,14 +8,14 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
 namespace {
 
 Bound bound_of(const Context& context) { return {BootClock::now() + context.settings.connect_timeout, &context.stop}; }
 
-// Page by page, in the order of their ids.
+// Visits every instance, ordered by id.
 Result<void> each_instance(const Context& context, Client& client, const std::function<void(const v1::Instance&)>& on) {
   v1::ListPresencesRequest request;
   request.set_target(context.settings.target);
@@ -30,8 +30,8 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
 }
 
 std::string mode_text(v1::GateMode mode) {
-  return mode == v1::GATE_MODE_WARN  ? "warn: what it would hold back is said, and passes"
-         : mode == v1::GATE_MODE_OFF ? "off: nobody looks who runs"
+  return mode == v1::GATE_MODE_WARN  ? "warn: old code is reported, but does not block migrations"
+         : mode == v1::GATE_MODE_OFF ? "off: running releases are not checked"
                                      : "enforce";
 }
 
@@ -58,24 +58,25 @@ int list(const Context& context) {
   }
   for (const v1::Running& running : target.running()) {
     fmt::print("{:<16} {:<16} {} running{}\n", legible(running.party()), legible(running.release()), running.live(),
-               running.silent() == 0 ? "" : fmt::format(", {} silent: they may still run", running.silent()));
+               running.silent() == 0 ? "" : fmt::format(", {} silent (may still be running)", running.silent()));
   }
   if (target.running().empty()) {
     fmt::print(
-        "no instance of {} has reported, so the release gate sees no old code; instances report by syzygy sidecar\n",
+        "no instance of {} is reporting, so the release gate sees no old code; run syzygy sidecar beside each "
+        "instance\n",
         legible(target.name()));
   }
-  // Those that somebody may have to do something about.
+  // List only the instances that may need an operator.
   const auto read = each_instance(context, *client, [&](const v1::Instance& instance) {
     if (!instance.silent() && !instance.held_back()) return;
     fmt::print("  {} of {} in {}, {}: {}\n", legible(instance.instance()), legible(instance.release()),
                legible(instance.party()), legible(instance.host()),
                instance.silent() ? "silent since " + time_text(instance.seen())
-                                 : std::string("came while a migration was applied that it does not survive"));
+                                 : std::string("started while an incompatible migration was being applied"));
   });
   if (!read) return fail(context, read.error());
   for (const v1::Excuse& exempt : target.exempt()) {
-    fmt::print("{} need not report until {} ({})\n", legible(exempt.party()), time_text(exempt.until()),
+    fmt::print("{} is exempt from reporting until {} ({})\n", legible(exempt.party()), time_text(exempt.until()),
                legible(exempt.reason()));
   }
   if (target.gate_mode() == v1::GATE_MODE_WARN || target.gate_mode() == v1::GATE_MODE_OFF) {
@@ -83,14 +84,14 @@ int list(const Context& context) {
   }
   for (const v1::Round& round : target.rounds()) {
     if (round.has_gate() && round.gate().shut())
-      fmt::print("round {} waits for the release gate: {}\n", legible(round.id()), legible(round.gate().text()));
+      fmt::print("round {} is waiting for the release gate: {}\n", legible(round.id()), legible(round.gate().text()));
   }
   return kExitOk;
 }
 
 int tell_gate(const Context& context, v1::SetGateRequest request) {
   const Settings& s = context.settings;
-  if (const int code = require(context, s.reason, "--reason", "looked: the node is gone")) return code;
+  if (const int code = require(context, s.reason, "--reason", "the node was deleted")) return code;
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
@@ -123,13 +124,14 @@ int run_command(const Context& context, const PresenceArgs& args) {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {
     if (args.end == (args.exempt_for.count() > 0))
-      return fail(context, kExitUsage, "say for how long, --for 24h, or --end to end the exemption now");
+      return fail(context, kExitUsage, "pass either a duration, such as --for 24h, or --end to end the exemption now");
     request.set_exempt(args.who);
     request.mutable_exempt_for()->set_seconds(args.exempt_for.count() / 1'000);
     request.mutable_exempt_for()->set_nanos(static_cast<std::int32_t>(args.exempt_for.count() % 1'000 * 1'000'000));
   } else if (s.subcommand == "gate") {
     if (args.gate_mode.empty() != args.open_gate)
-      return fail(context, kExitUsage, "say what the gate is to do: --mode enforce, warn or off; or --open, once");
+      return fail(context, kExitUsage,
+                  "pass either --mode (enforce, warn or off), or --open to let the waiting rounds pass");
     request.set_open(args.open_gate);
     if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
     if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);

@@ -1,5 +1,5 @@
-// syzygy sidecar: runs beside an instance of the application, and says which release it is, and that it has ended. What
-// it cannot tell it leaves to the next one in its place. Nothing that happens to a daemon keeps the application from
+// syzygy sidecar: runs beside an application instance, and reports its release and its exit. An exit that it cannot
+// report is left to the next sidecar with the same instance file. A daemon outage never prevents the application from
 // starting or running.
 #include "client/cli/commands/sidecar.h"
 
@@ -13,21 +13,23 @@
 #include <random>
 
 #include "base/name.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cpp/backoff.h"
 
 namespace syzygy::cli {
 namespace {
 
-constexpr Duration kAttendDefault{20'000};  // until the daemon has said how often
+constexpr Duration kAttendDefault{20'000};  // report interval until the daemon sets one
 constexpr Duration kAskedAgain{2'000};      // while the application is held back
 constexpr Duration kAttempt{5'000};         // one report, over all endpoints
-constexpr Duration kAttemptMin{200};        // though the application may start then without it
+constexpr Duration kAttemptMin{200};        // minimum time for a report, even past --start-within
 constexpr Duration kLastWord{10'000};       // for the report that the application has ended
-constexpr Duration kRefusedAgain{60'000};   // after what no waiting heals
-constexpr Duration kLook{500};              // between looks at the application's process
+constexpr Duration kRefusedAgain{60'000};   // retry interval after a permanent error
+constexpr Duration kLook{500};              // polling interval for the application's process
 
 class Sidecar {
  public:
@@ -45,8 +47,8 @@ class Sidecar {
       if (watches() && now >= look_at_) look(now);
       if (!instance_.empty() && now >= attend_at_) attend();
       if (!ready_ && BootClock::now() - heard_at_ >= args_.start_within) {
-        let_start("no daemon answered for " + duration_text(args_.start_within) +
-                  ": the application may start all the same, and is reported as soon as one answers");
+        let_start("the daemon has been unreachable for " + duration_text(args_.start_within) +
+                  ": the application may start anyway, and will be reported when the daemon is reachable");
       }
       rest();
     }
@@ -63,7 +65,7 @@ class Sidecar {
       if (const auto kept = write_instances(args_.instance_file, earlier_); !kept) return fail(context_, kept.error());
     }
     if (!args_.probe_file.empty()) {
-      // One of an earlier start says nothing.
+      // Remove a stale file from an earlier start.
       const auto folder = std::filesystem::path(args_.probe_file).parent_path();
       if (::access(folder.empty() ? "." : folder.c_str(), W_OK) != 0 ||
           (::unlink(args_.probe_file.c_str()) != 0 && errno != ENOENT)) {
@@ -76,13 +78,13 @@ class Sidecar {
     return kExitOk;
   }
 
-  // Told to stop, it stays as long as the application is seen to run: its end is what it is here for.
+  // After a stop signal, keeps running until the application exits, so that the exit can be reported.
   bool over() {
     if (context_.stop.signal() == 0) return false;
     if (!watches() || !look_now()) return true;
     seen_ = true;
     if (!std::exchange(stays_, true)) {
-      context_.narrator.say("the application still runs: waiting for its end (a second signal ends this at once)");
+      context_.reporter.say("waiting for the application to exit (send a second signal to stop immediately)");
       for (const int signal : {SIGINT, SIGTERM, SIGHUP}) ::signal(signal, SIG_DFL);
     }
     return false;
@@ -106,11 +108,11 @@ class Sidecar {
     if (runs && !std::exchange(seen_, true) && instance_.empty()) begin();
     if (runs || !seen_) return;
     seen_ = false;
-    context_.narrator.say("the application has ended");
+    context_.reporter.say("the application has exited");
     tell_end(kAttempt);
   }
 
-  // Of a start of the application.
+  // Creates an instance id for a new start of the application.
   void begin() {
     instance_ = random_incarnation().value;
     keep();
@@ -124,7 +126,7 @@ class Sidecar {
     if (const auto kept = write_instances(args_.instance_file, all); !kept) warn(kept.error().message);
   }
 
-  // Nullptr: what this process was given does not do (a secret that is not there yet). It is read again.
+  // Returns nullptr if the settings are unusable, for example if a secret is not mounted yet. Each call retries.
   Client* client() {
     int code = 0;
     if (client_ == nullptr) client_ = open_client(context_, code);
@@ -146,7 +148,7 @@ class Sidecar {
     Client* const daemon = client();
     if (daemon == nullptr) {
       attend_at_ = plus(BootClock::now(), kRefusedAgain);
-      return let_start("the application may start all the same");
+      return let_start("the application may start anyway");
     }
     const bool stopping = context_.stop.signal() != 0;
     BootTime until = plus(BootClock::now(), kAttempt);
@@ -157,11 +159,11 @@ class Sidecar {
     if (!answer) {
       if (answer.error().reason == "STOPPED") return;
       const bool passes = may_heal(answer.error());
-      warn((passes ? "the daemon cannot be told that this instance runs; trying again: "
-                   : "the daemon does not take the report that this instance runs: ") +
+      warn((passes ? "could not report this instance to the daemon; retrying: "
+                   : "the daemon rejected this instance's report: ") +
            answer.error().message);
       attend_at_ = plus(now, passes ? backoff_.pause(chance(), answer.error().retry_after) : kRefusedAgain);
-      if (!passes) let_start("the application may start all the same");
+      if (!passes) let_start("the application may start anyway");
       return;
     }
     heard_at_ = now;
@@ -173,12 +175,12 @@ class Sidecar {
       keep();
     }
     const Duration apart{answer->renew_after().seconds() * 1'000 + answer->renew_after().nanos() / 1'000'000};
-    // To the moment: the daemon has some instances come together, which costs it the least, and others at other times.
+    // No jitter: the daemon chooses each interval so that reports arrive in batches, which is cheapest for it.
     attend_at_ = plus(now, apart.count() > 0 ? apart : kAttendDefault);
     if (!earlier_.empty()) attend_at_ = now;
     if (answer->notice() != notice_) {
       notice_ = answer->notice();
-      if (!notice_.empty()) context_.narrator.say(legible(notice_));
+      if (!notice_.empty()) context_.reporter.say(legible(notice_));
     }
     if (answer->hold_back() && !ready_) {
       attend_at_ = std::min(attend_at_, plus(now, kAskedAgain));
@@ -190,12 +192,13 @@ class Sidecar {
 
   void let_start(const std::string& why) {
     if (std::exchange(ready_, true)) return;
-    context_.narrator.say(why);
+    context_.reporter.say(why);
     if (args_.probe_port != 0) port_.open();
     if (args_.probe_file.empty()) return;
     const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (file < 0) {
-      context_.narrator.warn("--probe-file " + legible(args_.probe_file) + " cannot be made: " + std::strerror(errno));
+      context_.reporter.warn("--probe-file " + legible(args_.probe_file) +
+                             " cannot be created: " + std::strerror(errno));
     } else {
       ::close(file);
     }
@@ -211,12 +214,13 @@ class Sidecar {
     } else {
       if (reported_) {
         const Settings& settings = context_.settings;
-        context_.narrator.warn(
+        context_.reporter.warn(
             "could not report that this instance has stopped, so the release gate counts it as running. " +
             std::string(args_.instance_file.empty()
                             ? "Run"
                             : "Unless another sidecar starts with the same --instance-file, run") +
-            ": syzygy presence confirm-gone " + instance_ + " --target " + settings.target + " --reason stopped");
+            ": syzygy presence confirm-gone " + instance_ + " --target " + for_shell(settings.target) +
+            " --reason stopped" + daemon_flags(settings));
       }
       earlier_.insert(earlier_.begin(), instance_);
     }
@@ -225,7 +229,7 @@ class Sidecar {
   }
 
   void warn(const std::string& text) {
-    if (text != warned_) context_.narrator.warn(text);
+    if (text != warned_) context_.reporter.warn(text);
     warned_ = text;
   }
   double chance() { return std::uniform_real_distribution<double>(0, 1)(random_); }
@@ -235,13 +239,13 @@ class Sidecar {
   const SidecarArgs& args_;
   std::string host_;
   std::shared_ptr<Client> client_;
-  std::string instance_;              // that is reported now; empty: the application has ended
-  std::vector<std::string> earlier_;  // that ran here, and whose end nobody was told; the newest first
-  bool seen_ = false;                 // the application's process runs
+  std::string instance_;              // the current instance; empty after the application exits
+  std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
+  bool seen_ = false;                 // the application's process is running
   bool ready_ = false;                // the application may start
-  bool reported_ = false;             // a daemon has heard of this instance, or of one before it
+  bool reported_ = false;             // a daemon has accepted a report from this sidecar
   bool stays_ = false;
-  BootTime heard_at_{};  // a daemon, last
+  BootTime heard_at_{};  // the last response from a daemon
   BootTime attend_at_{};
   BootTime look_at_{};
   Backoff backoff_{Duration{500}, kAttendDefault};
@@ -262,7 +266,7 @@ int run_command(const Context& context, const SidecarArgs& args) {
     if (const int code = require(context, value, flag, example)) return code;
   }
   if (!args.process.empty() && !args.pid_file.empty())
-    return fail(context, kExitUsage, "--process and --pid-file exclude each other: both say which process it is");
+    return fail(context, kExitUsage, "--process and --pid-file are mutually exclusive; pass only one");
   for (const auto& [what, name] : {std::pair("target", s.target), {"party", s.party}, {"release", s.release}}) {
     if (const auto good = check_name(what, name); !good) return fail(context, good.error());
   }

@@ -1,5 +1,5 @@
-// sidecar.h - the parts of `syzygy sidecar` that touch the machine: the application's process, the file in which an
-// instance leaves its name for the next one, and the port that a startup probe asks.
+// sidecar.h - the operating system interfaces of `syzygy sidecar`: process detection, the instance file, and the port
+// for a startup probe.
 #pragma once
 
 #include <sys/types.h>
@@ -16,20 +16,21 @@
 
 namespace syzygy::cli {
 
-// Whether one of the processes that /proc shows is called `name`: by its own name, its program, or the script that its
-// interpreter runs. One that has ended and waits for its parent does not run.
+// Whether a process in /proc has this name, as its command name, its program or its interpreter's script. Zombies do
+// not count.
 bool runs_by_name(std::string_view name);
 
-// The process whose pid stands in `file`. One that began after the file was written has only got its number.
+// Whether the process whose pid is in `file` is running. A process that started after the file was written has only
+// reused the pid, and does not count.
 bool runs_by_pid_file(const std::string& file);
 
-// The instances that ran in this place and are not known to be told of, newest first. What is no instance's name is
-// passed over; a file that is not there is empty.
+// The instances that ran here and whose exit may be unreported, newest first. Invalid lines are skipped, and a missing
+// file counts as empty.
 std::vector<std::string> read_instances(const std::string& file);
-// Errors: kInvalidArgument INSTANCE_FILE. Without names the file is removed.
+// Removes the file if `instances` is empty. Errors: kInvalidArgument INSTANCE_FILE.
 Result<void> write_instances(const std::string& file, const std::vector<std::string>& instances);
 
-// Answers HTTP 200 to whoever connects, once it is open; before that connections are refused. Belongs to one thread.
+// Refuses connections until open() is called, then answers every request with HTTP 200. Belongs to one thread.
 class ProbePort {
  public:
   ProbePort() = default;

@@ -1,4 +1,4 @@
-// What sidecar.h promises: /proc, files and a socket.
+// Implements sidecar.h with /proc, files and a socket.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -26,10 +26,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kInstancesMax = 16;  // that one place remembers
-constexpr std::size_t kNameMax = 64;       // as the daemon takes them
+constexpr std::size_t kInstancesMax = 16;  // per instance file
+constexpr std::size_t kNameMax = 64;       // the daemon's limit
 constexpr std::size_t kCommMax = 15;       // bytes that the kernel keeps of a process's name
-constexpr int kProbeMs = 1'000;            // for one who connects
+constexpr int kProbeMs = 1'000;            // how long to wait for a probe's request
 
 std::string content(const fs::path& path, std::size_t most = 1 << 16) {
   std::ifstream in(path, std::ios::binary);
@@ -41,10 +41,10 @@ std::string content(const fs::path& path, std::size_t most = 1 << 16) {
 
 struct ProcessStat {
   char state = 'X';
-  double began = 0;  // seconds after the machine started
+  double began = 0;  // seconds since boot
 };
 
-// The fields behind the name, which may hold anything.
+// Parses the fields after the process name, which may contain any character.
 std::optional<ProcessStat> stat_of(const std::string& pid) {
   const std::string text = content("/proc/" + pid + "/stat");
   const auto behind = text.rfind(')');
@@ -105,7 +105,7 @@ bool runs_by_pid_file(const std::string& file) {
   struct ::stat written{};
   const double up = std::strtod(content("/proc/uptime", 64).c_str(), nullptr);
   const double age = up - stat->began;
-  if (::stat(file.c_str(), &written) != 0 || age < 0) return true;  // a container may be told another uptime
+  if (::stat(file.c_str(), &written) != 0 || age < 0) return true;  // a container may report a different uptime
   return age + 2 >= static_cast<double>(std::time(nullptr) - written.st_mtime);
 }
 
@@ -173,7 +173,7 @@ Result<void> ProbePort::take(std::uint16_t port) {
 }
 
 std::uint16_t ProbePort::port() const {
-  sockaddr_in6 bound{};  // of both kinds the port stands at the same place
+  sockaddr_in6 bound{};  // the port has the same offset in both address families
   socklen_t size = sizeof bound;
   if (::getsockname(socket_, reinterpret_cast<sockaddr*>(&bound), &size) != 0) return 0;
   return ntohs(bound.sin6_port);
@@ -198,7 +198,7 @@ void ProbePort::serve(const std::stop_token& over) const {
       if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) ::poll(nullptr, 0, kProbeMs);
       continue;
     }
-    // Whoever only connects has heard enough; what is asked does not matter, but unread it would break the answer off.
+    // A TCP probe sends nothing. An HTTP request must be read, or close() would reset the connection.
     std::array<char, 4'096> asked{};
     pollfd one{caller, POLLIN, 0};
     if (::poll(&one, 1, kProbeMs) == 1 && ::recv(caller, asked.data(), asked.size(), 0) > 0) {

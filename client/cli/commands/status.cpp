@@ -1,4 +1,4 @@
-// syzygy status: who is here, who is missing, who applies, which step.
+// syzygy status: shows which parties have joined or are missing, the applier, and its progress.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -9,13 +9,13 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 
 namespace syzygy::cli {
 namespace {
 
-// A daemon answers for a target from its memory, also while its store is away. Its list of targets says whether it is.
+// The daemon serves a target from memory even while its store is down. Only the target list reports the outage.
 void warn_of_the_store(const Context& context, Client& client) {
   constexpr Duration kStoreAnswerMax{2'000};
   v1::ListTargetsRequest request;
@@ -23,7 +23,7 @@ void warn_of_the_store(const Context& context, Client& client) {
   request.set_page_size(1);
   const auto listed = client.list_targets(request, Bound{BootClock::now() + kStoreAnswerMax, &context.stop});
   if (listed ? listed->not_ready().empty() : listed.error().code != ErrorCode::kUnavailable) return;
-  context.narrator.warn("this is what the daemon knew last, and nothing goes on until its store serves again: " +
+  context.reporter.warn("showing the last known state; rounds are paused until the daemon's store recovers: " +
                         (listed ? listed->not_ready() : listed.error().message));
 }
 
@@ -34,12 +34,13 @@ int one(const Context& context, Client& client) {
       client.get_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
   if (!answer) return fail(context, answer.error());
   warn_of_the_store(context, client);
-  fmt::print("{}", context.settings.output == "json" ? to_json(answer->target()) + "\n"
-                                                     : target_report(answer->target(), typed_by(context.settings)));
+  fmt::print("{}", context.settings.output == "json"
+                       ? to_json(answer->target()) + "\n"
+                       : target_report(answer->target(), command_completer(context.settings)));
   return kExitOk;
 }
 
-// The plain barriers at which somebody waits, or waited a short time ago.
+// The barriers that have, or recently had, waiting parties.
 Result<v1::ListBarriersResponse> barriers(const Context& context, Client& client) {
   v1::ListBarriersRequest request;
   request.set_page_size(1'000);
@@ -108,7 +109,7 @@ int watch_one(const Context& context, Client& client) {
         if (context.settings.output == "json") {
           fmt::print("{}\n", to_json(change));
         } else if (first || change.gap()) {
-          fmt::print("{}", target_report(change.target(), typed_by(context.settings)));
+          fmt::print("{}", target_report(change.target(), command_completer(context.settings)));
         } else {
           for (const auto& event : change.events()) {
             const std::string line = event_line(event, change.target());
@@ -116,18 +117,19 @@ int watch_one(const Context& context, Client& client) {
           }
         }
         first = false;
-        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // nobody watches any more
+        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // stop if the reader has gone
       },
       Bound{BootTime::max(), &context.stop},
       [&](const Error* lost) {
-        context.narrator.say(lost == nullptr ? "the daemon answers" : "lost the daemon: " + lost->message);
+        context.reporter.say(lost == nullptr ? "connected to the daemon"
+                                             : "lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
   return ended ? kExitOk : fail(context, ended.error());
 }
 
 int watch_all(const Context& context, Client& client) {
-  std::map<std::string, std::uint64_t> shown;  // up to which revision
+  std::map<std::string, std::uint64_t> shown;  // the last revision printed
   const auto show = [&](const v1::TargetSummary& target) {
     const auto known = shown.find(target.name());
     if (known != shown.end() && known->second == target.revision()) return;
@@ -139,30 +141,30 @@ int watch_all(const Context& context, Client& client) {
                  target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state()), target.text());
     }
   };
-  // The present, as soon as no change can be missed any more; and again after the daemon was lost.
+  // Lists the current state once the watch is established, so that no change is missed, and after each reconnect.
   const auto show_present = [&] {
     v1::ListTargetsRequest request;
     for (;;) {
       const auto page =
           client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
-      if (!page) return context.narrator.warn("the targets could not be listed: " + page.error().message);
+      if (!page) return context.reporter.warn("could not list the targets: " + page.error().message);
       for (const auto& target : page->targets()) show(target);
       if (page->next_page_token().empty()) break;
       request.set_page_token(page->next_page_token());
     }
-    if (shown.empty()) context.narrator.say("no target is known to the daemon yet");
+    if (shown.empty()) context.reporter.say("no target is known to the daemon yet");
     (void)std::fflush(stdout);
   };
   const auto ended = client.watch_targets(
       v1::WatchTargetsRequest{},
       [&](const v1::WatchTargetsResponse& change) {
         show(change.target());
-        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // nobody watches any more
+        return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;  // stop if the reader has gone
       },
       Bound{BootTime::max(), &context.stop},
       [&](const Error* lost) {
         if (lost == nullptr) return show_present();
-        context.narrator.say("lost the daemon: " + lost->message);
+        context.reporter.say("lost the connection to the daemon: " + lost->message);
       });
   if (context.stop.signal() != 0) return kExitSignalBase + context.stop.signal();
   return ended ? kExitOk : fail(context, ended.error());

@@ -1,18 +1,18 @@
-// syzygy target set, excuse, rebind: what an operator fixes on the server for one target.
+// syzygy target set, excuse, rebind: changes a target's settings in the daemon.
 #include <fmt/format.h>
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
 namespace {
 
-constexpr int kRebindAttempts = 10;  // for the fence row, which an apply that runs holds
+constexpr int kRebindAttempts = 10;  // for the lock on the fence row, which a running migration holds
 
 int send(const Context& context, v1::SetTargetRequest request) {
   int code = 0;
@@ -25,8 +25,9 @@ int send(const Context& context, v1::SetTargetRequest request) {
   const auto answer =
       client->set_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
   if (!answer) return fail(context, answer.error());
-  fmt::print("{}", context.settings.output == "json" ? to_json(answer->target()) + "\n"
-                                                     : target_report(answer->target(), typed_by(context.settings)));
+  fmt::print("{}", context.settings.output == "json"
+                       ? to_json(answer->target()) + "\n"
+                       : target_report(answer->target(), command_completer(context.settings)));
   return kExitOk;
 }
 
@@ -34,7 +35,8 @@ int set(const Context& context, const TargetArgs& args) {
   const Settings& s = context.settings;
   const auto quorum = quorum_of(s);
   if (args.clear_pin == quorum.has_value()) {
-    return fail(context, kExitUsage, "say what to pin, --quorum N or --expect a,b,c, or --clear to remove the pin");
+    return fail(context, kExitUsage,
+                "pass either --quorum N or --expect a,b,c to set the pin, or --clear to remove it");
   }
   v1::SetTargetRequest request;
   request.mutable_pin();
@@ -45,7 +47,7 @@ int set(const Context& context, const TargetArgs& args) {
 int excuse(const Context& context, const TargetArgs& args) {
   const Settings& s = context.settings;
   if (args.excuse_end == (args.excuse_for.count() > 0)) {
-    return fail(context, kExitUsage, "say for how long, --for 2h, or --end to end the excuse now");
+    return fail(context, kExitUsage, "pass either a duration, such as --for 2h, or --end to end the excuse now");
   }
   if (!args.excuse_end) {
     if (const int code = require(context, s.reason, "--reason", "region down")) return code;
@@ -70,19 +72,18 @@ int rebind(const Context& context) {
   if (auto prepared = (*target)->prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);
   auto identity = (*target)->identity();
   if (!identity) return fail(context, kExitDatabase, identity.error().message);
-  // The daemon first: it refuses what cannot be, and this command may be repeated.
+  // Update the daemon first: it validates the request, and this command is safe to repeat.
   v1::SetTargetRequest request;
   *request.mutable_rebind() = binding_of(*identity, s.application);
   if (const int code = send(context, std::move(request)); code != kExitOk) return code;
   const auto stood = (*target)->rebind(actor_of(s), s.reason);
   if (!stood) {
     return fail(context, kExitDatabase,
-                "the daemon has bound " + s.target + " to this database, but its fence row still bears the old name: " +
+                "the daemon has bound " + s.target + " to this database, but its fence row still has the old name: " +
                     stood.error().message + " Run the same command again.");
   }
   if (!stood->empty() && *stood != s.target) {
-    context.narrator.say("the target's name in " + (*target)->describe() + " was " + *stood + ", and is " + s.target +
-                         " now");
+    context.reporter.say("renamed the target in " + (*target)->describe() + " from " + *stood + " to " + s.target);
   }
   return kExitOk;
 }

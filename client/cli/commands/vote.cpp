@@ -1,5 +1,4 @@
-// syzygy vote: for a plan that somebody has brought, by a party that cannot apply it; or the party's vote is taken
-// back.
+// syzygy vote: approves a pending plan without applying it, or withdraws the party's vote.
 #include "client/cli/commands/vote.h"
 
 #include <fmt/format.h>
@@ -32,7 +31,7 @@ std::string votes_text(const v1::Round& round) {
   }
   const auto needed = round.quorum().parties();
   std::string text = fmt::format("{} of {}", round.present(), needed);
-  if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " is" : " are") + " through";
+  if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " has" : " have") + " voted";
   if (round.present() >= needed && round.missing().empty()) {
     return text + (round.waits_for().empty() ? "" : "; " + legible(round.waits_for()));
   }
@@ -48,9 +47,8 @@ int run_command(const Context& context, const VoteArgs& args) {
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (const int code = require(context, s.party, "--party", "dba")) return code;
   if (args.withdraw != args.plan_hash.empty()) {
-    return fail(
-        context, kExitUsage,
-        "say what to vote for, --plan-hash HASH as syzygy status names it, or --withdraw to take the vote back");
+    return fail(context, kExitUsage,
+                "pass either --plan-hash HASH, using the hash from syzygy status, or --withdraw to withdraw the vote");
   }
   int code = 0;
   const auto client = open_client(context, code);
@@ -72,8 +70,8 @@ int run_command(const Context& context, const VoteArgs& args) {
   }
   const v1::Round* round = find_round(answer->target(), RoundId{answer->round_id()});
   // Older daemons send a count of the votes, which is printed below from the round itself.
-  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.narrator.say(answer->notice());
-  fmt::print("{}{}\n", args.withdraw ? "the vote of " + legible(s.party) + " is withdrawn" : "voted",
+  if (!answer->notice().empty() && !answer->notice().starts_with("voted: ")) context.reporter.say(answer->notice());
+  fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + legible(s.party) : "voted",
              round == nullptr ? "" : ", " + votes_text(*round));
   return kExitOk;
 }

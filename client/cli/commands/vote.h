@@ -1,4 +1,4 @@
-// vote.h - votes in words. Pure.
+// vote.h - formats the votes of a round. Pure.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace syzygy::cli {
 
-// "2 of 3: eu-west and us-east are through, ap-south is missing"; of a complete round what it waits for.
+// "2 of 3: eu-west and us-east have voted, ap-south is missing". With a full quorum, adds what the round waits for.
 std::string votes_text(const v1::Round& round);
 
 }  // namespace syzygy::cli

@@ -1,5 +1,5 @@
-// syzygy wait: until the migrations that an image needs stand. Asks the daemon, or looks into the database, and changes
-// nothing. Thousands of pods may ask at once: each question waits at the daemon for as long as nothing moves.
+// syzygy wait: blocks until the migrations that an image needs are applied. It reads from the daemon or the database,
+// and changes nothing. Thousands of pods may wait at once, so each request is a long poll.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,8 +13,8 @@
 #include "client/cli/commands/awaited.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cpp/backoff.h"
 #include "client/cpp/next_move.h"
@@ -24,14 +24,14 @@
 namespace syzygy::cli {
 namespace {
 
-constexpr Duration kAskMax{50'000};  // that a question waits at the daemon; half of it at least
-constexpr Duration kApartMin{100};   // between questions while the target moves all the time
+constexpr Duration kAskMax{50'000};  // longest poll; jitter shortens it by up to half
+constexpr Duration kApartMin{100};   // pause between polls while the target keeps changing
 constexpr Duration kApartMax{4'000};
-constexpr Duration kLookApart{30'000};      // between looks into the database while the daemon answers
-constexpr Duration kLookApartAlone{5'000};  // while it does not
-constexpr Duration kQuiet{10'000};          // that a round stands still before the reason is told
+constexpr Duration kLookApart{30'000};      // between database checks while the daemon is reachable
+constexpr Duration kLookApartAlone{5'000};  // the same while it is unreachable
+constexpr Duration kQuiet{10'000};          // time without progress before the cause is printed
 constexpr std::size_t kStepsBytesMax = 8 << 20;
-constexpr std::uint64_t kEventsBack = 5'000;  // that are read for an older run: some dozens of releases
+constexpr std::uint64_t kEventsBack = 5'000;  // searched for an older run: a few dozen releases
 
 double chance_of_wait() {
   static std::mt19937_64 random{std::random_device{}()};
@@ -45,14 +45,14 @@ std::string steps_text(const std::vector<std::string>& steps) {
   return text;
 }
 
-std::string stand_text(const Lack& lack, bool waited) {
-  std::string text = waited ? "the migrations stand" : "nothing to wait for: the migrations stand";
+std::string applied_text(const Lack& lack, bool waited) {
+  std::string text = waited ? "the migrations are applied" : "nothing to wait for: the migrations are applied";
   if (lack.newer.empty()) return text;
   return text + "; the database is newer than this image: it has " + legible(lack.newer) +
-         ", which this image does not know";
+         ", which this image does not contain";
 }
 
-// The history, read-only. What it says is the truth, also where no daemon answers.
+// Reads the history from the database, which is authoritative and works without the daemon.
 class HistoryReader {
  public:
   HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request)
@@ -107,7 +107,7 @@ class StepsWait {
     while (true) {
       if (BootClock::now() >= until_) return give_up();
       if (const auto over = ask(*client)) return *over;
-      context_.narrator.tick();
+      context_.reporter.tick();
       say_cause();
       if (reader_ != nullptr && BootClock::now() >= look_at_) {
         if (const auto over = look()) return *over;
@@ -116,7 +116,7 @@ class StepsWait {
   }
 
  private:
-  // Into the database, if one was named. An exit code: it is over.
+  // Checks the database, if one was given. Returns an exit code when the wait is over.
   std::optional<int> look() {
     if (reader_ == nullptr) return std::nullopt;
     auto found = reader_->look();
@@ -124,7 +124,7 @@ class StepsWait {
     if (found) {
       blind_ = false;
       if (found->steps.empty()) return done(*found);
-      if (!seen_) context_.narrator.now("waits for " + steps_text(found->steps));
+      if (!seen_) context_.reporter.now("waiting for " + steps_text(found->steps));
       waited_ = true;
       lack_ = std::move(*found);
       return std::nullopt;
@@ -133,7 +133,7 @@ class StepsWait {
       return fail(context_, code, found.error().message);
     }
     if (!std::exchange(blind_, true))
-      context_.narrator.warn("the database cannot be asked, so the daemon is: " + found.error().message);
+      context_.reporter.warn("could not read the database; relying on the daemon: " + found.error().message);
     return std::nullopt;
   }
 
@@ -150,12 +150,12 @@ class StepsWait {
       request.mutable_wait()->set_seconds(wait.count() / 1'000);
       request.mutable_wait()->set_nanos(static_cast<std::int32_t>(wait.count() % 1'000 * 1'000'000));
     }
-    // Where there is a database to ask, a daemon that is silent keeps nobody waiting.
+    // With a database to fall back on, do not wait long for an unresponsive daemon.
     const Duration patience = reader_ != nullptr ? kLookApartAlone : 2 * kAskMax;
     const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + patience)), &context_.stop});
     if (context_.stop.signal() != 0) return kExitSignalBase + context_.stop.signal();
     if (!answer) return refused(answer.error());
-    if (std::exchange(unreachable_, false)) context_.narrator.say("the daemon answers");
+    if (std::exchange(unreachable_, false)) context_.reporter.say("connected to the daemon");
     answered_ = true;
     nobody_came_ = false;
     const bool moved = !seen_ || seen_->revision() != answer->target().revision();
@@ -173,8 +173,8 @@ class StepsWait {
     if (error.reason == "TARGET_UNKNOWN") {
       answered_ = true;
       nobody_came_ = waited_ = true;
-      context_.narrator.now("waits for the first syzygy migrate of " + context_.settings.target +
-                            ": nobody has come to the daemon with that target yet");
+      context_.reporter.now("waiting for the first syzygy migrate of " + context_.settings.target +
+                            ": the daemon does not know that target yet");
       rest(apart_.pause(chance_of_wait()));
       return std::nullopt;
     }
@@ -182,15 +182,15 @@ class StepsWait {
     if (reader_ == nullptr && !answered_) return fail(context_, error);
     if (BootClock::now() >= until_) return std::nullopt;
     if (!std::exchange(unreachable_, true)) {
-      context_.narrator.warn("the daemon does not answer (" + error.message + ")" +
-                             (reader_ != nullptr ? "; looking into the database" : "; trying again"));
+      context_.reporter.warn("the daemon is not responding (" + error.message + ")" +
+                             (reader_ != nullptr ? "; checking the database instead" : "; retrying"));
       look_at_ = std::min(look_at_, plus(BootClock::now(), jittered(kLookApartAlone)));
     }
     rest(apart_.pause(chance_of_wait(), error.retry_after));
     return std::nullopt;
   }
 
-  // What the target's newest events tell, once.
+  // Replays the target's recent events, once.
   void look_back(Client& client) {
     looked_back_ = true;
     v1::ListEventsRequest request;
@@ -210,7 +210,7 @@ class StepsWait {
     }
   }
 
-  // What the daemon knows.
+  // Evaluates the daemon's view. Returns an exit code when the wait is over.
   std::optional<int> judge(Client& client) {
     auto lack = awaited_.lacks(*seen_);
     if (lack && !lack->steps.empty() && awaited_.learns() && !looked_back_ && bringing(*seen_, *lack) == nullptr) {
@@ -220,10 +220,11 @@ class StepsWait {
     if (!lack) return fail(context_, plan_exit_code(lack.error()), lack.error().message);
     if (!lack->unknown && lack->steps.empty()) {
       if (reader_ == nullptr || blind_) return done(*lack);
-      // The database has the last word: a standby may lag behind.
+      // The database decides, because a standby may lag behind.
       if (const auto over = look()) return over;
       if (blind_) return done(*lack);
-      context_.narrator.now("applied, as the daemon knows; waits for " + steps_text(lack_.steps) + " in the database");
+      context_.reporter.now("applied according to the daemon; waiting for " + steps_text(lack_.steps) +
+                            " in the database");
       rest(apart_.pause(chance_of_wait()));
       return std::nullopt;
     }
@@ -232,16 +233,16 @@ class StepsWait {
     const v1::Round* round = bringing(*seen_, lack_);
     if (round == nullptr) {
       cause_ = {};
-      context_.narrator.now(lack->unknown && lack_.steps.empty()
-                                ? "the daemon does not know what stands in the database: waits for the next syzygy "
+      context_.reporter.now(lack->unknown && lack_.steps.empty()
+                                ? "the daemon does not know which migrations are applied; waiting for the next syzygy "
                                   "migrate"
-                                : "waits for " + steps_text(lack_.steps) + ", which nobody applies yet");
+                                : "waiting for " + steps_text(lack_.steps) + "; no migration is running yet");
       return std::nullopt;
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
     if (failed && args_.on_failure == "fail") return fail(context_, kExitFailed, outcome_text(*round));
-    context_.narrator.now("waits for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
-                          (failed ? "; waits for the next attempt" : ""));
+    context_.reporter.now("waiting for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
+                          (failed ? "; waiting for the next attempt" : ""));
     if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
       cause_ = round->cause();
       cause_since_ = BootClock::now();
@@ -249,25 +250,25 @@ class StepsWait {
     return std::nullopt;
   }
 
-  // Once the round has stood still for a while: why.
+  // Prints the cause once the round has made no progress for a while.
   void say_cause() {
     const bool stands = cause_.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause_.attention() == v1::ATTENTION_WAITS;
     if (!stands || cause_.text().empty() || cause_.text() == cause_told_) return;
     if (BootClock::now() - cause_since_ < kQuiet) return;
     cause_told_ = cause_.text();
-    context_.narrator.say(cause_text(cause_, typed_by(context_.settings)));
+    context_.reporter.say(cause_text(cause_, command_completer(context_.settings)));
   }
 
   int done(const Lack& lack) const {
-    context_.narrator.now("");
-    context_.narrator.say(stand_text(lack, waited_));
+    context_.reporter.now("");
+    context_.reporter.say(applied_text(lack, waited_));
     return kExitOk;
   }
 
   int give_up() const {
-    context_.narrator.now("");
-    std::string text = "gave up after " + duration_text(context_.settings.timeout) + " (--timeout)";
-    if (unreachable_) return fail(context_, kExitDaemon, text + "; the daemon does not answer");
+    context_.reporter.now("");
+    std::string text = "timed out after " + duration_text(context_.settings.timeout) + " (--timeout)";
+    if (unreachable_) return fail(context_, kExitDaemon, text + "; the daemon is not responding");
     const v1::Round* round = seen_ ? bringing(*seen_, lack_) : nullptr;
     if (round != nullptr) {
       const int code = round->state() == v1::ROUND_STATE_FAILED ? static_cast<int>(kExitFailed)
@@ -277,18 +278,18 @@ class StepsWait {
       return fail(context_, code, text + ": " + round_line(*seen_, *round));
     }
     if (seen_ && lack_.steps.empty()) {
-      return fail(
-          context_, kExitNoQuorum,
-          text + ": the daemon does not know what stands in the database: nobody has told it, or it is older than " +
-              "this syzygy; with --database this command looks itself");
+      return fail(context_, kExitNoQuorum,
+                  text +
+                      ": the daemon does not know which migrations are applied, because no run has reported them or it "
+                      "is older than this client. Pass --database to check the database directly");
     }
     if (nobody_came_ || lack_.steps.empty())
-      return fail(context_, kExitNoQuorum, text + ": no syzygy migrate came to " + context_.settings.target);
+      return fail(context_, kExitNoQuorum, text + ": no syzygy migrate has run for " + context_.settings.target);
     return fail(context_, kExitNoQuorum,
-                text + ": " + steps_text(lack_.steps) + (lack_.steps.size() == 1 ? " does" : " do") +
-                    " not stand, and nobody applies " + (lack_.steps.size() == 1 ? "it" : "them") +
-                    (oldest_.empty() ? "" : "; whether it ran before " + oldest_ + " the daemon does not know") +
-                    ". Run this release's syzygy migrate, or look why it has not come");
+                text + ": " + steps_text(lack_.steps) + (lack_.steps.size() == 1 ? " is" : " are") +
+                    " pending; no migration is running" +
+                    (oldest_.empty() ? "" : "; the daemon has no record of runs before " + oldest_) +
+                    ". Run this release's syzygy migrate, or check why its pipeline has not started");
   }
 
   void rest(Duration pause) const {
@@ -312,9 +313,9 @@ class StepsWait {
   bool unreachable_ = false;
   bool nobody_came_ = false;
   bool waited_ = false;
-  bool blind_ = false;  // the database could not be read last
+  bool blind_ = false;  // the last database check failed
   bool looked_back_ = false;
-  std::string oldest_;  // when the first event was that could be read; empty: they are all there
+  std::string oldest_;  // the time of the oldest event read; empty if no event is missing
   v1::Cause cause_;
   BootTime cause_since_{};
   std::string cause_told_;
@@ -333,7 +334,7 @@ Result<std::string> text_of(const std::string& file) {
   }
   if (text.size() > kStepsBytesMax) {
     return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
-                   "--steps-file " + legible(file) + " is larger than 8 MiB: it cannot be the right file");
+                   "--steps-file " + legible(file) + " is larger than 8 MiB; check the path");
   }
   return text;
 }
@@ -345,7 +346,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
   if (s.pre_deploy && s.post_deploy) {
     return fail(context, kExitUsage,
-                "--pre-deploy and --post-deploy exclude each other; leave both out to wait for all");
+                "--pre-deploy and --post-deploy are mutually exclusive; omit both to wait for all migrations");
   }
   const PlanRequest request = plan_request(s);
   if (!args.plan_hash.empty()) {
@@ -363,7 +364,7 @@ int run_command(const Context& context, const WaitArgs& args) {
     auto steps = steps_in(*text);
     if (!steps) return fail(context, steps.error());
     if (steps->empty()) {
-      context.narrator.say("nothing to wait for: no migration is pending");
+      context.reporter.say("nothing to wait for: no migration is pending");
       return kExitOk;
     }
     const auto awaited = awaited_of(std::move(*steps));
@@ -372,9 +373,9 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
   const auto directory = read_directory(s.dir, source_options(s, &notes));
-  for (const std::string& note : notes) context.narrator.say(note);
+  for (const std::string& note : notes) context.reporter.say(note);
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
-  for (const std::string& why : unmatched(s.stages, *directory)) context.narrator.warn(why);
+  for (const std::string& why : unmatched(s.stages, *directory)) context.reporter.warn(why);
   const auto awaited = awaited_of(*directory, request);
   if (s.database.empty()) return StepsWait(context, args, *awaited, nullptr).run();
   HistoryReader reader(context, *directory, request);

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <sstream>
+#include <string_view>
 
 #include "address/address.h"
 #include "base/name.h"
@@ -82,7 +83,7 @@ std::string resolve_command(const CLI::App& app, std::vector<const char*>& words
       if (sub->get_name() == word) return {};
       names += (names.empty() ? "" : ", ") + sub->get_name();
     }
-    return "syzygy: there is no command \"" + printable(word) + "\"; there are " + names + "\nSee: syzygy --help\n";
+    return "syzygy: unknown command \"" + printable(word) + "\"; the commands are " + names + "\nSee: syzygy --help\n";
   }
   return {};
 }
@@ -91,8 +92,8 @@ std::string help_hint(const std::string& command) {
   return "\nSee: syzygy " + (command.empty() ? "" : command + " ") + "--help\n";
 }
 
-// What goes to the daemon as text must be text: Protobuf drops anything else on the way, and the daemon's answer would
-// be about that. Paths, addresses and the wrapped command are bytes, and stay here.
+// Text sent to the daemon must be valid UTF-8, or Protobuf drops it and the daemon's error is misleading. Paths, URLs
+// and the wrapped command are not sent, and may contain any bytes.
 std::string not_text(const Settings& s, const Arguments& arguments) {
   std::vector<std::pair<std::string, std::string>> texts{
       {"the target", s.target}, {"the party", s.party}, {"--release", s.release},
@@ -134,7 +135,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   group_new_commands(app, "Development commands");
   add_examples(app);
 
-  // Also behind the command, where one writes all the others.
+  // Accept --config after the command too, like every other flag.
   for (const auto& [path, flags] : commands.flags) flags.accept_config(config);
 
   std::vector<const char*> words(argv, argv + argc);
@@ -147,7 +148,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     const bool asked = error.get_exit_code() == 0;
     app.exit(error, out, err);
     if (asked) return Ends{0, out.str()};
-    // What was wrong (perhaps a word with control characters in it), then where to look.
+    // Print the error, which may contain control characters, and then the help command.
     const std::string text = err.str();
     const std::string wrong = text.substr(0, std::min(text.rfind("\nRun with "), text.find_last_not_of('\n') + 1));
     for (auto within = app.get_subcommands(); !within.empty(); within = within.front()->get_subcommands()) {
@@ -180,6 +181,11 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     return Ends{2, "syzygy: stages_after is \"" + shown(after) +
                        "\", and must be the number of a migration, such as 0042" + help_hint(chosen)};
   }
+  // Suggested commands contain this placeholder, and it must not end up in the audit log.
+  if (const std::string_view reason = address::trimmed(s.reason); reason == "..." || reason == "…") {
+    return Ends{
+        2, "syzygy: --reason \"...\" is a placeholder; replace it with the reason for this action" + help_hint(chosen)};
+  }
   if (!s.ca_file.empty()) s.tls = true;
   Arguments& arguments = commands.arguments.at(s.command);
   if (const std::string wrong = not_text(s, arguments); !wrong.empty())
@@ -192,7 +198,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
 std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
                                                   const std::function<const char*(const std::string&)>& environment) {
   auto parsed = parse(argc, argv, environment);
-  // A complaint repeats what was typed, which may be an address in the wrong place.
+  // An error echoes the arguments, which may include a misplaced URL with a password.
   if (Ends* ends = std::get_if<Ends>(&parsed); ends != nullptr && ends->code != 0) {
     ends->text = address::without_passwords(ends->text, {argv, argv + argc});
   }

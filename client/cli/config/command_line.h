@@ -1,4 +1,4 @@
-// command_line.h - from argv, the environment and syzygy.toml to the command and its options.
+// command_line.h - parses argv, the environment and syzygy.toml into a command and its options.
 #pragma once
 
 #include <functional>
@@ -15,13 +15,14 @@ struct Invocation {
   Arguments arguments;
 };
 
-// The process ends now: help or version (code 0, on standard output), or a usage error (code 2, on standard error).
+// The process should print `text` and exit: help or version (code 0, standard output), or a usage error (code 2,
+// standard error).
 struct Ends {
   int code = 0;
   std::string text;
 };
 
-// `environment` answers for a variable's name, or nullptr. An error names the flag, variable or key that is wrong.
+// `environment` returns a variable's value, or nullptr. An error names the offending flag, variable or key.
 std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
                                                   const std::function<const char*(const std::string&)>& environment);
 

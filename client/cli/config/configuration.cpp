@@ -16,7 +16,7 @@ std::optional<Stage> stage_of(const toml::node& value) {
   return std::nullopt;
 }
 
-// [stages.group.NAME]: files, and the stage that they have, or fall back to.
+// [stages.group.NAME]: file patterns, and their override or fallback stage.
 std::string read_stage_group(const std::string& name, const toml::node& node, StageGroup& group) {
   const std::string where = "[stages.group." + name + "]";
   const toml::table* table = node.as_table();
@@ -38,7 +38,7 @@ std::string read_stage_group(const std::string& name, const toml::node& node, St
       if (!stage) return where + " " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
       (key == "override" ? group.override_all : group.fallback_all) = stage;
     } else {
-      return where + " " + key + " in syzygy.toml is not known; there are files, fallback, override";
+      return where + " " + key + " in syzygy.toml is not known; valid keys are files, fallback, override";
     }
   }
   if (group.files.empty()) return where + " in syzygy.toml names no files: files = [\"vendor/*\"]";
@@ -68,7 +68,7 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
       if (table == nullptr) return "[stages." + key + "] in syzygy.toml is not a table";
       for (const auto& [id, text] : *table) {
         if (id.str() == "stages_after") {
-          return "stages_after belongs into the first line of syzygy.toml, and stands below [stages." + key + "]";
+          return "stages_after is under [stages." + key + "] in syzygy.toml; move it to the first line";
         }
         const auto stage = stage_of(text);
         if (!stage) return wrong(key + "." + std::string(id.str()));
@@ -88,13 +88,14 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
         }
       }
     } else {
-      return "[stages] " + key + " in syzygy.toml is not known; there are override, fallback, group, new_constraint";
+      return "[stages] " + key +
+             " in syzygy.toml is not known; valid keys are override, fallback, group, new_constraint";
     }
   }
   return {};
 }
 
-// `exclude` at the top of syzygy.toml. (Below [lint], and as a flag, it is what syzygy lint is silent about.)
+// The top-level `exclude`. Under [lint], or as a flag, `exclude` only suppresses lint findings.
 std::string read_left_out(const toml::table& file, std::vector<std::string>& patterns) {
   const toml::node* node = file.get("exclude");
   if (node == nullptr) return {};
@@ -118,13 +119,13 @@ std::string read_severities(const toml::table& file, std::vector<std::pair<std::
   if (table == nullptr) return "[lint.severity] in syzygy.toml is not a table";
   for (const auto& [rule, level] : *table) {
     const auto* text = level.as_string();
-    if (text == nullptr) return "[lint.severity] " + std::string(rule.str()) + " in syzygy.toml must be a text";
+    if (text == nullptr) return "[lint.severity] " + std::string(rule.str()) + " in syzygy.toml must be a string";
     severities.emplace_back(rule.str(), text->get());
   }
   return {};
 }
 
-// lock-timeout, as the flag and the daemon's file have it, is lock_timeout.
+// Accepts lock-timeout, the spelling of flags and of the daemon's file, for lock_timeout.
 void spell_keys(toml::table& table) {
   std::vector<std::string> others;
   for (const auto& [key, value] : table) {
@@ -179,11 +180,11 @@ Configuration read_configuration(const std::string& path, bool must_exist) {
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.empty() && (std::filesystem::is_directory(path, ignored) || !in.is_open())) {
     file.wrong = "the configuration file " + path +
-                 " cannot be read: " + (in.is_open() ? "it is a directory" : "this user may not read it");
+                 " cannot be read: " + (in.is_open() ? "it is a directory" : "permission denied");
     return file;
   }
   if (text.size() > kBytesMax) {
-    file.wrong = "the configuration file " + path + " is larger than 1 MiB: it cannot be the right file";
+    file.wrong = "the configuration file " + path + " is larger than 1 MiB; check the path";
     return file;
   }
   try {

@@ -1,4 +1,4 @@
-// configuration.h - syzygy.toml: what it says for flags, and the tables that no flag has.
+// configuration.h - reads syzygy.toml: values for flags, and the tables that have no flag.
 #pragma once
 
 #include <toml++/toml.h>
@@ -14,21 +14,21 @@ namespace syzygy::cli {
 
 struct Configuration {
   toml::table table;
-  std::string wrong;  // why it could not be read, or nothing
+  std::string wrong;  // the error, or empty
 };
 
-// A file that is not there is an empty one, unless it must exist.
+// A missing file counts as empty, unless `must_exist` is set.
 Configuration read_configuration(const std::string& path, bool must_exist);
 
-// A key that no command knows is a mistake that would otherwise go unseen. `keys`: those of each command's flags.
-// Returns what is wrong, or nothing.
+// Returns an error for a key that no command knows, which would otherwise be silently ignored, or an empty string.
+// `keys` holds each command's valid keys.
 std::string unknown_key(const toml::table& file, const std::map<std::string, std::set<std::string>>& keys);
 
-// `exclude`, [stages] and [lint.severity]. Returns what is wrong, or nothing.
+// Reads `exclude`, [stages] and [lint.severity]. Returns an error, or an empty string.
 std::string read_tables(const toml::table& file, Settings& settings);
 
-// What the file says of a flag's key to this command: nothing, or values as they would be typed; none where it is no
-// such value.
+// A key's values for this command, as command-line text. nullopt if the key is absent; empty if its type is
+// unsupported.
 std::optional<std::vector<std::string>> configured(const toml::table& file, const std::string& command,
                                                    const std::string& key);
 

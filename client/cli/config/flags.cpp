@@ -22,7 +22,7 @@ std::string variable_of(const std::string& key) {
   return name;
 }
 
-// `too_long`: it is a duration, and longer than the limit.
+// Sets `too_long` if the text is a valid duration above the limit.
 std::optional<Duration> read_duration(const std::string& text, bool& too_long) {
   static const std::map<std::string, std::int64_t> kUnits{
       {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
@@ -113,13 +113,13 @@ std::string Flags::fill(const std::function<const char*(const std::string&)>& en
     std::string source;
     std::vector<std::string> values;
     const char* const set = environment(variable_of(key));
-    // A secret that was made with `echo` ends with a line break.
+    // A secret created with `echo` ends with a newline.
     if (const std::string_view value = address::trimmed(set == nullptr ? "" : set); !value.empty()) {
       source = variable_of(key);
       if (value.size() > 1 && value.front() == value.back() && (value.front() == '"' || value.front() == '\'')) {
         return source +
-               " has quotes around its value, which are part of it: an env file (docker run --env-file) takes "
-               "them as they are; leave them out";
+               " has quotes around its value; remove them. An env file (docker run --env-file) keeps quotes as part of "
+               "the value";
       }
       values.emplace_back(value);
     } else if (auto told = configured(key)) {
@@ -129,7 +129,7 @@ std::string Flags::fill(const std::function<const char*(const std::string&)>& en
                " or " + variable_of(key);
       }
       values = std::move(*told);
-      if (values.empty()) return source + " is neither text, a number, true or false, nor a list of texts";
+      if (values.empty()) return source + " must be a string, an integer, a boolean or a list of strings";
     } else {
       continue;
     }

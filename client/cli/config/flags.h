@@ -1,7 +1,7 @@
-// flags.h - the flags of the commands: each is also a variable of the environment and a key of syzygy.toml.
+// flags.h - declares the commands' flags. Each flag also has an environment variable and a key in syzygy.toml.
 //
-// The commands are declared by family: declare_runs(), declare_operators(), declare_files(). What several of them take
-// stands here once, as add_...().
+// Commands are declared in three groups: declare_runs(), declare_operators() and declare_files(). The add_...()
+// functions declare flags that several commands share.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -18,10 +18,11 @@
 
 namespace syzygy::cli {
 
-// The flags of one command, each known by its key too.
+// The flags of one command, with their configuration keys.
 class Flags {
  public:
-  // What syzygy.toml says of a key: nothing, or values as they would be typed; none where it is no such value.
+  // A key's values in syzygy.toml, as command-line text. nullopt if the key is absent; empty if its type is
+  // unsupported.
   using Configured = std::function<std::optional<std::vector<std::string>>(const std::string& key)>;
 
   // While it exists, --help lists the flags that are declared under this heading.
@@ -53,17 +54,17 @@ class Flags {
   }
   CLI::Option* yes(const std::string& flag, bool& value, const std::string& help);
   CLI::Option* list(const std::string& flag, std::vector<std::string>& values, const std::string& help);
-  // May be given several times, each with one value that is taken as it is.
+  // A repeatable flag. Each value is taken literally, without splitting at commas.
   CLI::Option* each(const std::string& flag, std::vector<std::string>& values, const std::string& help);
   CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help);
 
   // Only on the command line, for a flag whose variable and key already configure another command.
   CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
 
-  // Fills what the command line left open. Returns what is wrong, or nothing.
+  // Fills unset flags from the environment, then from the file. Returns an error, or an empty string.
   std::string fill(const std::function<const char*(const std::string&)>& environment, const Configured& configured);
 
-  // No variable and no key: it says where the keys are.
+  // --config has no configuration key, because it names the configuration file.
   void accept_config(std::string& config) const { app_->add_option("--config", config, "Configuration file"); }
 
   void keys(std::set<std::string>& into) const;
@@ -77,8 +78,8 @@ class Flags {
 };
 
 struct Commands {
-  std::map<std::string, Flags> flags;          // by what is typed: "target set"
-  std::map<std::string, Arguments> arguments;  // by its first word
+  std::map<std::string, Flags> flags;          // by full command name: "target set"
+  std::map<std::string, Arguments> arguments;  // by top-level command name
 
   // Where the parser stores the options of that command. The reference is valid as long as this object.
   template <class Args>
@@ -106,7 +107,7 @@ void add_daemon(Flags& flags, Settings& s);
 void add_output(Flags& flags, Settings& s);
 void add_target(Flags& flags, Settings& s);
 void add_party(Flags& flags, Settings& s);
-void add_round(Flags& flags, Settings& s);  // who, with whom, and for how long
+void add_round(Flags& flags, Settings& s);  // party, quorum and timeouts
 void add_vote(Flags& flags, Settings& s);
 void add_database(Flags& flags, Settings& s);
 void add_replicas(Flags& flags, Settings& s);
@@ -114,11 +115,11 @@ void add_directory(Flags& flags, Settings& s);
 void add_dialect(Flags& flags, Settings& s);
 void add_stages(Flags& flags, Settings& s);
 void add_actor(Flags& flags, Settings& s);
-void add_decision(Flags& flags, Settings& s);  // that a daemon is told: why, by whom, and how to print the answer
-// --pre-deploy and --post-deploy, and what each means to this command.
+void add_decision(Flags& flags, Settings& s);  // for operator actions: reason, actor, daemon and output
+// --pre-deploy and --post-deploy, with this command's help texts.
 void add_deployment(Flags& flags, Settings& s,
                     const std::string& before = "Only migrations that are safe while the old release runs",
                     const std::string& after = "Only migrations that need the old release to have stopped");
-void add_range(Flags& flags, Settings& s);  // which of the pending migrations, or of the applied ones
+void add_range(Flags& flags, Settings& s);  // which migrations to apply or revert
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// What reads migrations, and needs no daemon: lint, explain, plan, split, check.
+// Commands that analyse migration files and need no daemon: lint, explain, plan, split, check.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {

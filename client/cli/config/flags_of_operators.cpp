@@ -1,4 +1,4 @@
-// What operators look at and decide: status, target, history, guard, sever, leave, resolve, doctor, audit.
+// Commands for operators: status, target, history, guard, sever, leave, resolve, doctor, audit.
 #include <ctime>
 
 #include "base/name.h"
@@ -7,7 +7,7 @@
 namespace syzygy::cli {
 namespace {
 
-// Of --since: how long ago, or a day. In seconds since 1970.
+// Parses --since, an age or a date, into seconds since 1970.
 std::optional<std::int64_t> read_since(const std::string& text, std::int64_t now) {
   std::tm day{};
   const char* end = ::strptime(text.c_str(), "%Y-%m-%d", &day);
@@ -162,7 +162,9 @@ void declare_audit(CLI::App& app, Commands& commands, Settings& s) {
          [&args](const std::string& text) {
            const auto since = read_since(text, std::time(nullptr));
            if (!since) {
-             throw CLI::ValidationError("--since", "\"" + printable(text) + "\" is neither 12h, 7d nor 2026-11-30");
+             throw CLI::ValidationError(
+                 "--since",
+                 "\"" + printable(text) + "\" is not an age or a date; use a value such as 12h, 7d or 2026-11-30");
            }
            args.since_seconds = *since;
          },

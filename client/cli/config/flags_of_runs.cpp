@@ -1,4 +1,4 @@
-// What runs migrations, or waits for them: migrate, exec, wait, vote, presence, sidecar.
+// Commands that run migrations or wait for them: migrate, exec, wait, vote, presence, sidecar.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {

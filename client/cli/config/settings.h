@@ -1,8 +1,7 @@
 // settings.h - the options that several commands share, as plain values. Those of one command are in arguments.h.
 //
-// For each setting: the flag wins over SYZYGY_<FLAG>, which wins over the key in syzygy.toml (`[command]` before top
-// level), which wins over the default. Nothing here is looked up twice, and nothing is guessed: a party is never a
-// host's name, N is never 1.
+// Precedence: the flag, then SYZYGY_<FLAG>, then the key in syzygy.toml (`[command]` before top level), then the
+// default. Each value is resolved once. Party and quorum deliberately have no default, such as the host name or 1.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,7 @@ struct Settings {
   std::string command;     // "migrate"
   std::string subcommand;  // "set" of "target set"
 
-  // The way to the daemon.
+  // The connection to the daemon.
   std::string daemon = "127.0.0.1:7411";
   bool tls = false;
   std::string ca_file;
@@ -32,7 +31,7 @@ struct Settings {
   Duration connect_timeout{30'000};
   std::string output = "text";  // or "json"
 
-  // Who, and with whom.
+  // Coordination.
   std::string target;
   std::string party;
   std::optional<std::uint32_t> quorum;
@@ -59,7 +58,7 @@ struct Settings {
 
   // The migrations, and which of them to plan.
   std::string dir;
-  std::vector<std::string> left_out;  // `exclude` at the top of syzygy.toml: no migrations, for any command
+  std::vector<std::string> left_out;  // top-level `exclude` in syzygy.toml: files that every command ignores
   std::string format;
   std::vector<std::string> placeholders;  // NAME=VALUE, of Flyway
   std::string dialect;                    // "postgresql", "sqlite"; empty: by the database's URL
@@ -76,7 +75,7 @@ struct Settings {
   std::string actor;
 };
 
-// "30s", "500ms", "2h", "1h30m", "45" (seconds). nullopt: not one, or longer than 30 days.
+// Parses "30s", "500ms", "2h", "1h30m" or "45" (seconds). nullopt if invalid or longer than 30 days.
 std::optional<Duration> parse_duration(const std::string& text);
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// exit_codes.h - what the process says when it ends; the same list is in the README and in `syzygy --help`.
+// exit_codes.h - the process's exit codes. docs/commands.md and `syzygy --help` list the same codes.
 #pragma once
 
 #include "base/result.h"
@@ -7,27 +7,27 @@
 namespace syzygy::cli {
 
 enum ExitCode : int {
-  kExitOk = 0,              // applied, or nothing to do, or applied by another party
-  kExitFindings = 1,        // doctor: something is wrong
+  kExitOk = 0,              // applied by this or another party, or nothing to do
+  kExitFindings = 1,        // a check found problems
   kExitUsage = 2,           // flags, environment, syzygy.toml
   kExitPlan = 65,           // the plan cannot be made
-  kExitDatabase = 66,       // unreachable or refusing, before anything ran
-  kExitDaemon = 69,         // no daemon answers
-  kExitLimit = 75,          // a limit: try again
-  kExitDenied = 77,         // token missing or wrong
-  kExitFailed = 80,         // the apply failed, here or at the applier
-  kExitNoQuorum = 81,       // in time
-  kExitDisagree = 82,       // about the plan, the stage, N, the roster, the database
-  kExitSevered = 83,        // or cancelled
-  kExitIndeterminate = 84,  // nobody knows; look, then: syzygy resolve
-  kExitElsewhere = 85,      // still being applied elsewhere at my deadline
-  kExitGate = 86,           // held by the release gate at my deadline
+  kExitDatabase = 66,       // unreachable or refusing; nothing was applied
+  kExitDaemon = 69,         // the daemon is unreachable
+  kExitLimit = 75,          // a limit was reached; try again
+  kExitDenied = 77,         // token missing or invalid
+  kExitFailed = 80,         // a migration failed, in this or another process
+  kExitNoQuorum = 81,       // timed out waiting for the quorum
+  kExitDisagree = 82,       // the parties' plans, stages, quorums or databases differ
+  kExitSevered = 83,        // aborted or cancelled
+  kExitIndeterminate = 84,  // outcome unknown; needs syzygy resolve
+  kExitElsewhere = 85,      // timed out while another party is applying
+  kExitGate = 86,           // timed out at the release gate
 };
 inline constexpr int kExitSignalBase = 128;
 
-// Of an error of the daemon or of the way to it.
+// For an error from the daemon or from the connection to it.
 int exit_code(const Error& error);
-// Of an error of reading the directory, planning, or the target database.
+// For an error from reading the directory, from planning, or from the target database.
 int plan_exit_code(const Error& error);
 int exit_code(const happening::Finished& finished);
 int exit_code(WaitsFor waited_for);

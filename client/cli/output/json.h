@@ -1,4 +1,4 @@
-// json.h - the API's messages as one line of JSON, as the HTTP port gives them.
+// json.h - formats an API message as one line of JSON, in the same form as the HTTP API.
 #pragma once
 
 #include <google/protobuf/message.h>

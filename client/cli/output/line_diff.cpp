@@ -34,7 +34,7 @@ std::vector<Edit> edits(const std::vector<std::string_view>& a, const std::vecto
     for (const auto line : b) list.push_back({'+', line});
     return list;
   }
-  // common[i][j]: how many lines the rests from i and j have in common.
+  // common[i][j]: the length of the longest common subsequence of a[i..] and b[j..].
   const std::size_t width = b.size() + 1;
   std::vector<std::size_t> common((a.size() + 1) * width, 0);
   for (std::size_t i = a.size(); i-- > 0;) {
@@ -68,7 +68,7 @@ std::string unified_diff(const std::string& path, std::string_view before, std::
   std::size_t new_line = 1;
   std::size_t at = 0;
   while (at < list.size()) {
-    // From `kAround` lines before the next change to as many behind the last one near it.
+    // A hunk runs from `kAround` lines before the next change to `kAround` lines after the last nearby change.
     std::size_t change = at;
     while (change < list.size() && list[change].kind == ' ') ++change;
     if (change == list.size()) break;

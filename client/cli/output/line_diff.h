@@ -1,4 +1,4 @@
-// line_diff.h - the difference of two texts, line by line, as `diff -u` shows it. Pure.
+// line_diff.h - compares two texts line by line, in the format of `diff -u`. Pure.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 namespace syzygy::cli {
 
-// `replaces` false: the file is new. Texts of more than kDiffLinesMax lines are shown as wholly changed.
+// `replaces` is false for a new file. Texts of more than kDiffLinesMax lines are shown as entirely changed.
 std::string unified_diff(const std::string& path, std::string_view before, std::string_view after, bool replaces);
 
 }  // namespace syzygy::cli

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/name.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -62,27 +62,27 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const migr
   return message;
 }
 
-void narrate(Narrator& narrator, const std::string& step, const migration::Progress& progress) {
+void print_progress(ProgressReporter& reporter, const std::string& step, const migration::Progress& progress) {
   if (progress.kind == ProgressKind::kStatement || progress.kind == ProgressKind::kWorking) return;
   const std::string line = (step.empty() ? "" : step + ": ") + progress.text;
   if (progress.kind == ProgressKind::kWarning) {
-    narrator.warn(line);
+    reporter.warn(line);
   } else {
-    narrator.say(line);
+    reporter.say(line);
   }
 }
 
-migration::RunObserver narrating_observer(Narrator& narrator, const Plan& plan) {
+migration::RunObserver printing_observer(ProgressReporter& reporter, const Plan& plan) {
   migration::RunObserver observer;
-  observer.on_progress = [&narrator, &plan](std::size_t index, const migration::Progress& progress) {
-    narrate(narrator, plan.steps[index].id.value, progress);
+  observer.on_progress = [&reporter, &plan](std::size_t index, const migration::Progress& progress) {
+    print_progress(reporter, plan.steps[index].id.value, progress);
   };
-  observer.on_connection_lost = [&narrator, &plan](std::size_t index, const Error& error) {
-    narrator.warn("the connection to the database was lost during " + plan.steps[index].id.value + " (" +
-                  error.message + "); finding out what became of it");
+  observer.on_connection_lost = [&reporter, &plan](std::size_t index, const Error& error) {
+    reporter.warn("lost the database connection during " + plan.steps[index].id.value + " (" + error.message +
+                  "); checking whether the step was committed");
   };
-  observer.on_applied = [&narrator](const PlannedStep& step, std::optional<Duration> took) {
-    narrator.say(fmt::format("{} {} ({})", step.step.direction == Direction::kUp ? "applied" : "reverted",
+  observer.on_applied = [&reporter](const PlannedStep& step, std::optional<Duration> took) {
+    reporter.say(fmt::format("{} {} ({})", step.step.direction == Direction::kUp ? "applied" : "reverted",
                              whole_name(step), took ? duration_text(*took) : "confirmed after reconnecting"));
   };
   return observer;
@@ -90,17 +90,17 @@ migration::RunObserver narrating_observer(Narrator& narrator, const Plan& plan) 
 
 std::string unstable_text(const std::string& step, const migration::ConnectionUnstable& unstable) {
   return fmt::format(
-      "the connection was lost {} times during step {}, and each time it was rolled back ({}); see the server's log "
-      "for why it ended, and whether the step itself ends it",
+      "the connection was lost {} times during step {}, and the step was rolled back each time ({}). Check the "
+      "server's log for the cause, and whether the step closes its own connection",
       unstable.losses, step, unstable.last.message);
 }
 
 std::string partly_applied_text(const std::string& step) {
-  return "step " + step + " runs outside a transaction, and its connection was lost: nobody knows how far it came";
+  return "step " + step + " may be partly applied: it runs outside a transaction, and its connection was lost";
 }
 
 std::string unsettled_text(const std::string& step, const std::string& why) {
-  return "what became of step " + step + " is not known (" + why + "); the next syzygy migrate finds out";
+  return "the outcome of step " + step + " is unknown (" + why + "); the next syzygy migrate will determine it";
 }
 
 }  // namespace syzygy::cli

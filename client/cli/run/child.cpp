@@ -59,7 +59,7 @@ int Child::start(const std::vector<std::string>& command,
   if (pid_ == 0) {
     ::setpgid(0, 0);
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != parent) ::_exit(126);  // we died before the line above
+    if (::getppid() != parent) ::_exit(126);  // the parent died before prctl()
     for (const int signal : {SIGINT, SIGTERM, SIGPIPE}) ::signal(signal, SIG_DFL);
     struct sigaction hang_up{};
     if (::sigaction(SIGHUP, nullptr, &hang_up) == 0 && hang_up.sa_handler != SIG_IGN) ::signal(SIGHUP, SIG_DFL);
@@ -80,7 +80,7 @@ int Child::start(const std::vector<std::string>& command,
     ::close(error_pipe[0]);
     return 126;
   }
-  ::setpgid(pid_, pid_);  // also from here: whoever comes first
+  ::setpgid(pid_, pid_);  // in both processes, because either may run first
   pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
   int why = 0;
   ssize_t got = 0;
@@ -107,7 +107,7 @@ void Child::stop(Duration grace) {
   if (ended_) return;
   ::kill(-pid_, SIGTERM);
   const bool gone = ended_within(grace);
-  ::kill(-pid_, SIGKILL);  // what it may have started and left behind, too
+  ::kill(-pid_, SIGKILL);  // also kills any descendants that remain
   if (!gone) reap(true);
 }
 

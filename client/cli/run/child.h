@@ -1,8 +1,8 @@
-// child.h - one wrapped command as a process group of its own that does not outlive us.
+// child.h - runs a wrapped command in its own process group, and ensures that it does not outlive this process.
 //
-// The child's standard input is ours, or /dev/null where ours is a terminal (it runs when the quorum is there, not when
-// somebody types). If we are killed, the kernel kills it (PR_SET_PDEATHSIG). start() must be called by the process's
-// main thread, which that signal is bound to.
+// The child inherits standard input, unless that is a terminal: then it gets /dev/null, because it starts unattended
+// whenever the quorum is reached. If this process is killed, the kernel kills the child (PR_SET_PDEATHSIG). That signal
+// is tied to the forking thread, so start() must be called from the main thread.
 #pragma once
 
 #include <string>
@@ -17,21 +17,21 @@ namespace syzygy::cli {
 class Child {
  public:
   Child() = default;
-  ~Child();  // kills and reaps a child that still runs
+  ~Child();  // kills and reaps a running child
   Child(const Child&) = delete;
   Child& operator=(const Child&) = delete;
 
-  // 0, or what a shell would exit with: 127 the command is not found, 126 it cannot be executed.
+  // Returns 0, or a shell's exit code: 127 if the command is not found, 126 if it cannot be executed.
   int start(const std::vector<std::string>& command,
             const std::vector<std::pair<std::string, std::string>>& environment);
 
-  // True once it has ended; waits at most `wait`.
+  // Waits at most `wait`. Returns whether the child has exited.
   bool ended_within(Duration wait);
 
-  // SIGTERM to its group, SIGKILL `grace` later; returns when it is reaped.
+  // Sends SIGTERM to the process group, and SIGKILL after `grace`. Returns when the child has been reaped.
   void stop(Duration grace);
 
-  // As a shell says it: its code, or 128 + signal. REQUIRES: it has ended.
+  // The exit code, or 128 + the signal, as in a shell. REQUIRES: the child has exited.
   [[nodiscard]] int code() const;
   [[nodiscard]] int pid() const { return pid_; }
 

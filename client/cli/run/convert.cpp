@@ -94,7 +94,7 @@ v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<
     auto& step = *out.add_recent();
     step.set_id(was.id.value);
     step.set_direction(was.direction == Direction::kUp ? v1::DIRECTION_UP : v1::DIRECTION_DOWN);
-    // Nobody asks which stage it was, and a daemon of 0.1.0 refuses a join that names one that it does not know.
+    // The stage is unused here, and a 0.1.0 daemon rejects a join that contains an unknown stage.
     step.set_stage(was.stage == Stage::kPreDeploy ? v1::STAGE_PRE_DEPLOY : v1::STAGE_POST_DEPLOY);
     step.set_content(was.content);
     step.set_atomic(true);

@@ -1,4 +1,4 @@
-// convert.h - plans, bindings and snapshots between the migration code's values and the API's messages.
+// convert.h - converts plans, bindings and snapshots between the migration library's types and API messages.
 #pragma once
 
 #include <optional>
@@ -17,12 +17,12 @@ Plan from_proto(const TargetName& target, const v1::Plan& plan);
 std::optional<v1::Quorum> quorum_of(const Settings& settings);
 v1::Binding binding_of(const migration::Identity& identity, const std::string& application);
 
-// What a join tells of the target: its token, its newest outcome, the newest steps that stand in its history (at most
-// 256).
+// The database state sent with a join: the fencing token, the latest outcome, and up to 256 of the newest applied
+// steps.
 v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<Step>& recent,
                          const std::optional<StepId>& last_known);
 
-// What a completed claim found of a round, for Confirm.
+// What a completed claim found out about a round, for the Confirm request.
 v1::Finding finding_of(const migration::Comparison& comparison, const RoundId& round,
                        const migration::Snapshot& snapshot);
 

@@ -17,8 +17,8 @@
 #include "base/version.h"
 #include "client/cli/commands/vote.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "db/pacing.h"
 
@@ -26,18 +26,18 @@ namespace syzygy::cli {
 namespace {
 
 constexpr std::chrono::seconds kTick{1};
-constexpr std::chrono::seconds kStandsStill{10};
-constexpr std::chrono::minutes kReportBound{10};  // for a report over an outage of the daemon
-constexpr std::chrono::seconds kReportQuiet{3};   // that such an outage is not spoken of
+constexpr std::chrono::seconds kStalledAfter{10};
+constexpr std::chrono::minutes kReportBound{10};  // how long a report is retried while the daemon is down
+constexpr std::chrono::seconds kReportQuiet{3};   // a shorter outage is not mentioned
 constexpr std::chrono::seconds kReportSpeaks{60};
 
-// Delivers a report. That blocks, and CI systems kill silent jobs: so it says what it waits for, from another thread,
-// for as long as nobody else speaks.
-Result<v1::ReportResponse> deliver(Session& session, const RunResult& result, Narrator& narrator) {
-  const std::jthread speaks([&narrator](const std::stop_token& told) {
+// Delivers a report. The call blocks and CI systems kill silent jobs, so a second thread prints warnings meanwhile. The
+// calling thread does not use the reporter during that time.
+Result<v1::ReportResponse> deliver(Session& session, const RunResult& result, ProgressReporter& reporter) {
+  const std::jthread speaks([&reporter](const std::stop_token& told) {
     for (Duration quiet = kReportQuiet; migration::pause(quiet, told); quiet = kReportSpeaks) {
-      narrator.warn("the run is over, and the daemon does not answer to hear how it ended; trying for " +
-                    duration_text(kReportBound) + " in all");
+      reporter.warn("the run has ended, but the daemon is not responding; retrying the report for up to " +
+                    duration_text(kReportBound));
     }
   });
   return session.report(result, BootClock::now() + kReportBound);
@@ -76,21 +76,21 @@ v1::Cause without_deadline(v1::Cause cause) {
   return cause;
 }
 
-// The loop's state: what a happening changes for the ones after it.
-struct Way {
+// Handles the session's events, and holds the state that carries over between them.
+struct RoundLoop {
   Session& session;
   Runner& runner;
-  Narrator& narrator;
+  ProgressReporter& reporter;
   const Settings& settings;
   const StopSource& stop;
-  std::optional<RunReported> reported;  // of this process's own run
+  std::optional<RunReported> reported;  // this process's own report
   std::optional<Ended> ended;
-  int left_on = 0;            // the signal that ended this process's own run before it was done
-  bool bound = false;         // the target knows its name
-  std::string dissolved_why;  // only the event tells
+  int left_on = 0;            // the signal that interrupted this process's run
+  bool bound = false;         // the target's name is recorded in the database
+  std::string dissolved_why;  // available only from the event
   bool resynchronises = false;
 
-  v1::Cause cause;  // of its round, as it was seen last
+  v1::Cause cause;  // the last one seen for this round
   std::optional<BootTime> cause_since = {};
   Token reported_under = {};
 
@@ -99,20 +99,23 @@ struct Way {
     const v1::Round* round = find_round(*view, round_id);
     if (round == nullptr || round->has_outcome() || round->state() == v1::ROUND_STATE_DISSOLVED ||
         round->state() == v1::ROUND_STATE_EXPIRED)
-      return;  // the last line tells the outcome
-    narrator.now(round_line(*view, *round));
+      return;  // the final line reports the outcome
+    // The applier announces its own election.
+    const bool elected =
+        round->state() == v1::ROUND_STATE_ELECTED && round->applier().incarnation() == session.incarnation().value;
+    reporter.now(elected ? std::string() : round_line(*view, *round));
     if (round->cause().text() == cause.text() && round->state() == cause.state()) return;
-    if (cause.lock().pid() != 0 && cause.lock().pid() == round->cause().lock().pid()) return;  // only older
+    if (cause.lock().pid() != 0 && cause.lock().pid() == round->cause().lock().pid()) return;  // same blocker
     cause = round->cause();
     cause_since = BootClock::now();
   }
 
-  // Once it has stood still for a while: why, and what to type.
+  // Once the round has made no progress for a while, prints the cause and the suggested commands.
   void say_cause() {
-    if (!cause_since || BootClock::now() - *cause_since < kStandsStill) return;
+    if (!cause_since || BootClock::now() - *cause_since < kStalledAfter) return;
     cause_since.reset();
     const bool waits = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause.attention() == v1::ATTENTION_WAITS;
-    if (waits && !cause.text().empty()) narrator.say(cause_text(cause, typed_by(settings)));
+    if (waits && !cause.text().empty()) reporter.say(cause_text(cause, command_completer(settings)));
   }
 
   void leave_because(const Error& error) {
@@ -129,85 +132,84 @@ struct Way {
       if (!event.round_id().empty() && event.round_id() != changed.round.value) continue;
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_to() == v1::ROUND_STATE_DISSOLVED)
         dissolved_why = legible(event.text());
-      // Mostly another one is elected in the same moment, so that no view shows it.
+      // A successor is usually elected in the same revision, so no view shows this state.
       if (event.kind() == v1::EVENT_KIND_ROUND_MOVED && event.state_from() == v1::ROUND_STATE_APPLYING &&
           event.state_to() == v1::ROUND_STATE_RECOVERING) {
-        narrator.say("the applier was lost: " + legible(event.text()));
+        reporter.say("the applier was lost: " + legible(event.text()));
       }
       if (event.kind() == v1::EVENT_KIND_PARTY_REPLACED || event.kind() == v1::EVENT_KIND_SEVERED ||
           event.kind() == v1::EVENT_KIND_APPLIER_DECLINED || event.kind() == v1::EVENT_KIND_PARTY_VISITED) {
-        narrator.say(event_line(event, *changed.view));
+        reporter.say(event_line(event, *changed.view));
       }
     }
     say_resync(*changed.view);
     show(changed.view, changed.round);
   }
-  // From the view, not from its event: who was out of contact meanwhile hears of it too.
+  // Uses the view rather than the event, which a disconnected client would miss.
   void say_resync(const v1::Target& target) {
     if (target.has_resync() == resynchronises) return;
     resynchronises = target.has_resync();
-    narrator.say(resynchronises ? resync_line(target.resync()) : "the target has resynchronised; it goes on");
+    reporter.say(resynchronises ? resync_line(target.resync()) : "the target has resynchronised; resuming");
   }
-  void on(const happening::Notice& notice) const { narrator.say(notice.text); }
+  void on(const happening::Notice& notice) const { reporter.say(notice.text); }
   void on(const happening::Diverged& diverged) {
     std::string text;
     for (const auto& d : diverged.with) {
       const auto others = joined({d.other_parties().begin(), d.other_parties().end()});
       text += (text.empty() ? "" : "; ") +
-              (others.empty() ? "somebody came with another plan, and left"
-                              : others + (d.other_parties_size() == 1 ? " holds" : " hold") + " another plan") +
+              (others.empty() ? "a party that has since left had a different plan"
+                              : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
               ": " + d.first_difference();
     }
-    narrator.warn(text);
+    reporter.warn(text);
     if (settings.on_divergence != "fail") return;
-    static_cast<void>(session.leave("parties hold different plans", false, std::nullopt));
+    static_cast<void>(session.leave("the parties have different plans", false, std::nullopt));
     ended = Ended{kExitDisagree, "diverged", text, {}, {}, {}, 0, false};
   }
   void on(const happening::ContactLost& lost) const {
     if (lost.why.reason == "STORE_UNAVAILABLE") {
-      // How to repeat a request is said to programs; this one does so by itself.
-      // Older daemons send no summary.
+      // The full message explains how to retry, which this client does itself. Older daemons send no summary.
       const auto summary = lost.why.metadata.find("summary");
       const std::string trouble = summary != lost.why.metadata.end()
                                       ? legible(summary->second)
                                       : lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
-      return narrator.warn("the daemon is up, but " + trouble + "; this goes on by itself when the store is back");
+      return reporter.warn("the daemon is up, but " + trouble + "; this command resumes when the store recovers");
     }
-    narrator.warn(lost.member ? "lost the daemon (" + lost.why.message +
-                                    "); trying again, the place in the round is kept by its lease"
-                              : "no daemon has taken this process in yet (" + lost.why.message + "); trying again");
+    reporter.warn(lost.member ? "lost the connection to the daemon (" + lost.why.message +
+                                    "); retrying. This process stays in the round until its lease expires"
+                              : "could not join the round yet (" + lost.why.message + "); retrying");
   }
-  void on(const happening::ContactRegained&) const { narrator.say("the daemon answers"); }
+  void on(const happening::ContactRegained&) const { reporter.say("connected to the daemon"); }
   void on(const happening::LeaseOver&) const {
-    narrator.warn("the lease is over: nothing more is started under this token");
+    reporter.warn("the lease has expired; no further work will start under this fencing token");
   }
-  void on(const happening::TokenLost&) const { narrator.warn("another process was elected in our place"); }
+  void on(const happening::TokenLost&) const { reporter.warn("another process was elected to replace this one"); }
   void on(const happening::Severed& severed) const {
-    narrator.warn("the round was severed: " + legible(severed.reason));
+    reporter.warn("the round was aborted: " + legible(severed.reason));
   }
-  void on(const happening::StopWanted&) const { narrator.say("stopping"); }
+  void on(const happening::StopWanted&) const { reporter.say("stopping"); }
   void on(const happening::RereadFailed& failed) const {
-    narrator.warn("what is pending could not be read again: " + failed.why.message);
+    reporter.warn("could not refresh the list of pending migrations: " + failed.why.message);
   }
 
   void on(const happening::Elected& elected) {
-    narrator.say(elected.settle ? "elected to look how the lost run ended" : "elected: this process applies");
+    reporter.say(elected.settle ? "elected to determine the outcome of the lost run" : "elected: this process applies");
     SYZYGY_KILL_POINT("applier.before_claim");
     const Claimed claimed = runner.claim(elected);
     SYZYGY_KILL_POINT("applier.after_claim");
     if (claimed.claim == v1::ConfirmRequest::CLAIM_DECLINED && stop.signal() == 0) {
-      narrator.warn("this process cannot apply, and another one is asked: " + claimed.reason);
+      reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason);
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
     if (!answer && answer.error().reason == "STOPPED") {
-      // The daemon may have heard the claim all the same; nothing was run under it.
+      // The daemon may have received the claim anyway. Nothing was run under it.
       left_on = stop.signal();
-      narrator.say("stopping: nothing was applied under this claim");
-      static_cast<void>(session.leave("stopped while it confirmed its claim", true, claimed.finding));
+      reporter.say("stopping: nothing was applied under this claim");
+      static_cast<void>(session.leave("stopped while confirming its claim", true, claimed.finding));
       return;
     }
     if (!answer) {
-      narrator.warn("the claim could not be confirmed: " + answer.error().message);
+      reporter.warn("could not confirm the claim: " + answer.error().message);
       return;
     }
     if (const auto error = runner.barred()) return leave_because(*error);
@@ -221,23 +223,23 @@ struct Way {
   void ran(const RunReported& how, const happening::Elected& elected) {
     reported = how;
     reported_under = elected.token;
-    const auto told = deliver(session, how.result, narrator);
+    const auto told = deliver(session, how.result, reporter);
     SYZYGY_KILL_POINT("applier.after_report");
     if (told) return;
-    // The daemon may never hear it from here. What stands in the target is true all the same.
+    // The daemon may never receive this report, but an outcome committed in the database is still valid.
     Ended undelivered;
     undelivered.round_id = elected.round.id();
     undelivered.token = elected.token.value;
     undelivered.by_this_process = true;
-    if (how.result.result == v1::ReportRequest::RESULT_SUCCEEDED && how.outcome_stands) {
+    if (how.result.result == v1::ReportRequest::RESULT_SUCCEEDED && how.outcome_committed) {
       undelivered.exit_code = kExitOk;
       undelivered.outcome = "applied";
       undelivered.message =
-          "applied, and the outcome stands in the target; the daemon could not be told: " + told.error().message;
+          "applied and recorded in the database; could not report that to the daemon: " + told.error().message;
     } else {
       undelivered.exit_code = kExitIndeterminate;
       undelivered.outcome = "indeterminate";
-      undelivered.message = how.result.message + "; the daemon could not be told: " + told.error().message;
+      undelivered.message = how.result.message + "; could not report that to the daemon: " + told.error().message;
     }
     ended = undelivered;
   }
@@ -266,7 +268,7 @@ struct Way {
     if (round.outcome().token() == reported_under.value && round.sever_reason().empty()) {
       round.mutable_outcome()->set_message(own);
     } else if (!stored.contains(own)) {
-      round.mutable_outcome()->set_message(stored + "\nThe run of this process ended with: " + own);
+      round.mutable_outcome()->set_message(stored + "\nThis process's run ended with: " + own);
     }
     return round;
   }
@@ -276,6 +278,7 @@ struct Way {
     out.exit_code = exit_code(finished);
     out.outcome = name_of(finished.ending);
     out.by_this_process = finished.by_this_process;
+    out.round = finished.round;
     if (finished.round) {
       out.round_id = finished.round->id();
       out.plan_hash = finished.round->plan_hash();
@@ -285,11 +288,11 @@ struct Way {
       if (finished.ending == happening::Ending::kIndeterminate) {
         const v1::Cause& known = finished.round->cause();
         if (!known.next().empty()) {
-          out.message += "\n" + cause_text(known, typed_by(settings));
+          out.message += "\n" + cause_text(known, command_completer(settings));
         } else {
           out.message += "; next: syzygy resolve --target " + for_shell(settings.target);
           if (settings.database.empty()) {
-            out.message += " --attest-stopped --as failed (or --as succeeded, if it did all that it should)";
+            out.message += " --attest-stopped --as failed (or --as succeeded, if the command completed)";
           }
         }
       }
@@ -300,28 +303,28 @@ struct Way {
     }
     if (finished.ending == happening::Ending::kNothingPending) out.message = "nothing to do: no migration is pending";
     if (finished.ending == happening::Ending::kAlreadyApplied && out.message.empty()) {
-      out.message = "already applied: this plan was the last that succeeded here (--again applies it once more)";
+      out.message = "already applied: the last successful run had the same plan (use --again to repeat it)";
     }
     if (finished.ending == happening::Ending::kDissolved && finished.round) {
-      out.message = dissolved_why.empty() ? "severed while it gathered" : dissolved_why + ", while it gathered";
+      out.message =
+          dissolved_why.empty() ? "aborted before the run started" : dissolved_why + "; the run had not started";
     }
-    if (!finished.warning.empty()) narrator.warn(finished.warning);
+    if (!finished.warning.empty()) reporter.warn(finished.warning);
     if (finished.by_this_process && reported && reported->exit_code) out.exit_code = *reported->exit_code;
-    // It failed because this process was told to stop, and nobody was here to take over.
+    // The round failed because this process was signalled and no other party could take over.
     if (left_on > 0 && out.exit_code == kExitFailed) out.exit_code = kExitSignalBase + left_on;
     ended = out;
   }
   void on(const happening::Refused& refused) {
     ended = of_error(refused.error, "refused");
-    ended->message = told(settings, refused.error);
+    ended->message = error_text(settings, refused.error);
     const auto& said = refused.error.metadata;
     if (refused.error.reason == "TARGET_MISMATCH" && said.contains("bound") && said.contains("presented")) {
-      ended->message =
-          "the target " + settings.target + " is bound to the database " + legible(said.at("bound")) +
-          ", and this is " + legible(said.at("presented")) +
-          ". Give this one a target name of its own; or, if it has taken the place of the other (a restore, "
-          "a clone, a move): " +
-          rebind_command(settings, "it has taken the place of the other");
+      ended->message = "the target " + settings.target + " is bound to the database " + legible(said.at("bound")) +
+                       ", and this is " + legible(said.at("presented")) +
+                       ". Use a different --target for this database. If it replaces the other one (after a restore, "
+                       "clone or move), run: " +
+                       rebind_command(settings, "the database was replaced");
     }
     if (refused.error.reason != "REQUEST_OLD") return;
     const auto executed = refused.error.metadata.find("executed");
@@ -332,8 +335,8 @@ struct Way {
       return;
     }
     ended->exit_code = kExitSevered;
-    ended->message = "an operator took this process out of its round; syzygy history --target " + settings.target +
-                     " says who and why; run the command again to come back";
+    ended->message = "an operator removed this process from its round; syzygy history --target " + settings.target +
+                     " shows who and why. Rerun this command to rejoin";
   }
   void on(const happening::Unreachable& unreachable) { ended = of_error(unreachable.error, "unreachable"); }
   void on(const happening::PendingFailed& failed) {
@@ -342,7 +345,7 @@ struct Way {
   }
   void on(const happening::DeadlineReached& reached) {
     Ended out;
-    // What keeps the daemon from taking it in may be a limit.
+    // The join may have been refused because of a limit.
     const bool kept_out = reached.waits_for == WaitsFor::kDaemon && reached.contact.has_value();
     out.exit_code = kept_out ? exit_code(*reached.contact) : exit_code(reached.waits_for);
     out.round_id = reached.round.value;
@@ -351,33 +354,34 @@ struct Way {
                   : out.exit_code == kExitIndeterminate ? "indeterminate"
                   : out.exit_code == kExitDaemon        ? "unreachable"
                                                         : "timeout";
-    out.message = "gave up after " + duration_text(settings.timeout);
+    out.message = "timed out after " + duration_text(settings.timeout);
     if (reached.view != nullptr) {
       const v1::Round* round = find_round(*reached.view, reached.round);
       if (round != nullptr) out.message += ": " + round_line(*reached.view, *round);
       if (out.exit_code == kExitGate && round != nullptr && round->gate().unconfirmed()) {
-        out.message += "\n" + cause_text(without_deadline(round->cause()), typed_by(settings));
+        out.message += "\n" + cause_text(without_deadline(round->cause()), command_completer(settings));
       }
-      // Why, as long as it waited; its round may be over by now.
+      // Uses the last cause seen while waiting, because the round may have ended since.
       if (out.exit_code == kExitNoQuorum || out.exit_code == kExitDisagree) {
-        if (!cause.text().empty()) out.message += "\n" + cause_text(without_deadline(cause), typed_by(settings));
+        if (!cause.text().empty())
+          out.message += "\n" + cause_text(without_deadline(cause), command_completer(settings));
       }
     }
     if (reached.waits_for == WaitsFor::kDaemon && !reached.contact) {
-      out.message += " (--timeout), before the daemon had taken this process in; nothing is known of the others";
+      out.message += " (--timeout) before this process could join; the state of the other parties is unknown";
     }
     if (reached.waits_for == WaitsFor::kOperator) {
       out.message +=
-          ": a round of this target is INDETERMINATE, and nothing goes on before somebody has looked; see "
-          "syzygy status, then: syzygy resolve";
+          ": an INDETERMINATE round blocks this target. Inspect the database (see syzygy status), then run: syzygy "
+          "resolve";
     }
     if (settings.vote && (out.exit_code == kExitGate || out.exit_code == kExitNoQuorum)) {
-      out.message += "\nThe vote stands: the next caller of this target applies once nothing holds it back.";
+      out.message += "\nThe vote is kept. The next run for this target applies the plan once nothing blocks it.";
     }
     if (reached.contact) {
       const bool away = reached.contact->code == ErrorCode::kUnavailable;
       out.message +=
-          (away ? "; the daemon is out of reach: " : "; the daemon does not take it in: ") + reached.contact->message;
+          (away ? "; the daemon is unreachable: " : "; the daemon refused the join: ") + reached.contact->message;
     }
     ended = out;
   }
@@ -385,10 +389,11 @@ struct Way {
     Ended out;
     out.exit_code = stopped.signal > 0 ? kExitSignalBase + stopped.signal : kExitSevered;
     out.outcome = "left";
-    out.message = !stopped.told ? "left; the daemon could not be told, so the lease has to run out"
-                  : settings.vote
-                      ? "left the round; the vote stands, and the next syzygy migrate of this target goes on"
-                      : "left the round; the others go on without this process";
+    out.message =
+        !stopped.told
+            ? "stopped; could not notify the daemon, so this process counts as present until its lease expires"
+        : settings.vote ? "left the round; the vote is kept for the next syzygy migrate of this target"
+                        : "left the round; the other parties continue without this process";
     ended = out;
   }
 };
@@ -419,27 +424,27 @@ Duration time_left(const Session& session) {
 }
 
 Ended drive(Session& session, Runner& runner, const Context& context) {
-  Narrator& narrator = context.narrator;
+  ProgressReporter& reporter = context.reporter;
   if (const Settings& s = context.settings; s.hold.count() > 0 && s.hold >= s.timeout) {
-    narrator.say("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
-                 ": if this process is the last one, it ends before anything is applied, and a later run applies");
+    reporter.say("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
+                 ": this process may time out before the hold ends, and a later run must then apply the plan");
   }
-  Way way{session, runner, narrator, context.settings, context.stop, std::nullopt, std::nullopt, 0, false,
-          {},      false,  {}};
-  while (!way.ended) {
+  RoundLoop loop{session, runner, reporter, context.settings, context.stop, std::nullopt, std::nullopt, 0, false,
+                 {},      false,  {}};
+  while (!loop.ended) {
     const auto happened = session.next(BootClock::now() + kTick);
-    narrator.tick();
-    way.say_cause();
-    if (happened) std::visit([&](const auto& h) { way.on(h); }, *happened);
+    reporter.tick();
+    loop.say_cause();
+    if (happened) std::visit([&](const auto& h) { loop.on(h); }, *happened);
   }
-  narrator.now("");
+  reporter.now("");
   session.close();
-  return *way.ended;
+  return *loop.ended;
 }
 
-int finish(const Ended& ended, Narrator& narrator, const Settings& settings) {
-  const std::string message = with_whole_commands(settings, ended.message);
-  narrator.say(message);
+int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings) {
+  const std::string message = complete_commands(settings, ended.message);
+  reporter.say(message);
   if (settings.result_file.empty()) return ended.exit_code;
   boost::json::object result{
       {"outcome", ended.outcome},     {"exit_code", ended.exit_code},
@@ -451,7 +456,7 @@ int finish(const Ended& ended, Narrator& narrator, const Settings& settings) {
   std::ofstream file(settings.result_file, std::ios::trunc);
   file << boost::json::serialize(result) << "\n";
   file.flush();
-  if (!file) narrator.warn("the result could not be written to " + settings.result_file);
+  if (!file) reporter.warn("could not write the result to " + settings.result_file);
   return ended.exit_code;
 }
 

@@ -1,8 +1,7 @@
-// driver.h - one process's way through a round: joins, waits and tells, applies when elected, and ends with an exit
-// code.
+// driver.h - takes one process through a round: joins, reports progress while waiting, applies if elected, and produces
+// an exit code.
 //
-// The same for `migrate` and `exec`; what they do differently is a Runner. Belongs to the calling thread, as the
-// Session does.
+// Shared by `migrate` and `exec`, which differ only in their Runner. Belongs to the calling thread, like the Session.
 #pragma once
 
 #include <cstdint>
@@ -12,49 +11,49 @@
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/settings.h"
-#include "client/cli/output/narrator.h"
+#include "client/cli/output/progress_reporter.h"
 #include "client/cpp/session.h"
 
 namespace syzygy::cli {
 
-// The run ended, and the daemon is told how. `exit_code` is the process's own, where it is not that of the outcome.
+// The run ended with a result to report to the daemon. `exit_code`, if set, overrides the outcome's exit code.
 struct RunReported {
   RunResult result;
   std::optional<int> exit_code;
-  bool outcome_stands = false;  // fenced, and the outcome is committed in the target: true whatever the daemon hears
+  bool outcome_committed = false;  // the outcome is committed in the database, so it holds even if the report is lost
 };
-// It was stopped, and its session has ended: somebody else may go on.
+// The run was stopped and its database session has ended, so another party can resume.
 struct RunLeft {
   std::string reason;
   std::optional<v1::Finding> finding;  // nullopt: the target could not be read
-  int signal = 0;                      // what it was stopped on, if by a signal
+  int signal = 0;                      // the signal that stopped it, or 0
 };
-// Nobody can tell here how it ended. The daemon finds out by the lease, the next claim by looking.
+// This process cannot determine the outcome. Its lease expires, and the next claim reads the database.
 struct RunLost {
   std::string message;
-  std::optional<int> exit_code;  // where it is not that of "nobody knows"
+  std::optional<int> exit_code;  // overrides kExitIndeterminate
 };
 using RunEnd = std::variant<RunReported, RunLeft, RunLost>;
 
-// Requests of a process count from 1; what an operator sends in its name is numbered after everything that the process
-// itself can have said.
+// A process numbers its requests from 1. A request that an operator sends on its behalf uses this higher number, so
+// that it supersedes all of them.
 inline constexpr std::uint64_t kOperatorSequence = std::uint64_t{1} << 40;
 
 class Runner {
  public:
   virtual ~Runner() = default;
   virtual Result<Pending> read_pending(ReadCause cause) = 0;
-  // Claims the fence with the token and compares. May take long (an old applier's session): tells the session's
-  // progress.
+  // Claims the fence and compares the history with the plan. May wait a long time for an earlier applier's session, and
+  // reports progress to the Session meanwhile.
   virtual Claimed claim(const happening::Elected& elected) = 0;
-  // The daemon has accepted this target's name for the database that was read. An error ends this process.
+  // Called once the daemon has accepted the target's name for this database. An error ends the process.
   virtual std::optional<Error> joined() = 0;
-  // Why this process must not be elected again after its claim: the session is left, and this is the end.
+  // An error, found during the claim, that rules this process out as applier. It then leaves the round and exits.
   [[nodiscard]] virtual std::optional<Error> barred() const = 0;
   virtual RunEnd run(const v1::Round& round, Token token, std::size_t from_step) = 0;
 };
 
-// What the process ends with, also as JSON for --result.
+// The process's final result, which --result also writes as JSON.
 struct Ended {
   int exit_code = 0;
   std::string outcome;  // "applied", "nothing_pending", "failed", "quorum_timeout", ...
@@ -64,16 +63,17 @@ struct Ended {
   std::string applier_party;
   std::uint64_t token = 0;
   bool by_this_process = false;
+  std::optional<v1::Round> round = std::nullopt;  // set if the daemon reported the round's outcome
 };
 
 Ended drive(Session& session, Runner& runner, const Context& context);
 
 SessionOptions session_options(const Settings& settings);
 
-// Until --timeout is over; 0 once it is.
+// The time until --timeout expires, or 0 if it has expired.
 Duration time_left(const Session& session);
 
-// Tells the last line, and writes --result. Gives the exit code (a result file that cannot be written is a warning).
-int finish(const Ended& ended, Narrator& narrator, const Settings& settings);
+// Prints the final line, writes --result and returns the exit code. Failure to write the file is only a warning.
+int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings);
 
 }  // namespace syzygy::cli

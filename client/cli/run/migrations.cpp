@@ -10,8 +10,8 @@
 #include "address/address.h"
 #include "address/postgres.h"
 #include "base/name.h"
-#include "client/cli/output/retyped.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/suggested_command.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/own_words.h"
 #include "migration/source/files.h"
@@ -40,8 +40,8 @@ migration::TargetOptions target_options(const Context& context, Reach reach) {
   if (reach == Reach::kPatiently) {
     options.reach_within = settings.connect_timeout;
     options.on_unreachable = [&context](const std::string& why) {
-      context.narrator.warn(why + " Trying for " + duration_text(context.settings.connect_timeout) +
-                            " in all (--connect-timeout)");
+      context.reporter.warn(why + " Retrying for up to " + duration_text(context.settings.connect_timeout) +
+                            " (--connect-timeout)");
     };
   }
   return options;
@@ -78,7 +78,7 @@ PlanRequest plan_request(const Settings& settings) {
 
 namespace {
 
-// What `exclude` names is no migration: for every command, and said aloud, since nobody will ever apply it.
+// Files that match `exclude` are ignored by every command. They are listed, because they will never be applied.
 void leave_out(const Settings& settings, SourceOptions& options) {
   namespace fs = std::filesystem;
   if (settings.left_out.empty()) return;
@@ -92,11 +92,11 @@ void leave_out(const Settings& settings, SourceOptions& options) {
     if (options.leave_out.insert(path).second) named += (named.empty() ? "" : ", ") + at->path().filename().string();
   }
   if (options.notes != nullptr && !named.empty()) {
-    options.notes->push_back("left out, as exclude in syzygy.toml says: " + named);
+    options.notes->push_back("excluded by syzygy.toml: " + named);
   }
 }
 
-// Where the address says by itself where names without a schema belong.
+// The default schema, if the connection settings specify one.
 std::optional<std::string> schema_in_address(const Settings& settings) {
   if (address::kind_of(settings.database) != address::Kind::kPostgres) return std::nullopt;
   const auto read = address::read_postgres(settings.database, {.flag = "--database", .reason = "DATABASE_URL_INVALID"});
@@ -108,8 +108,8 @@ ProjectSchemas schemas_for(const Context& context, ProjectSchemas schemas) {
   const auto in_address = schema_in_address(context.settings);
   if (!in_address || schemas.first.empty()) return schemas;
   if (*in_address != schemas.first) {
-    context.narrator.say("the search_path that --database or PGOPTIONS sets is used; the schema " +
-                         printable(schemas.first) + " of Flyway's settings is not put before it");
+    context.reporter.say("using the search_path from --database or PGOPTIONS instead of the schema " +
+                         printable(schemas.first) + " from Flyway's settings");
   }
   schemas.first.clear();
   return schemas;
@@ -152,10 +152,10 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const SourceOptions source = source_options(settings, &notes);
   auto listing = list_directory(settings.dir, source);
   auto directory = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
-  for (const std::string& note : notes) context.narrator.say(note);
+  for (const std::string& note : notes) context.reporter.say(note);
   if (!directory) return std::unexpected(directory.error());
   migrations.directory_ = std::move(*directory);
-  for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.narrator.warn(why);
+  for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.reporter.warn(why);
   Project project = project_of(*listing, source);
   listing = Listing{};  // its texts may be large
   migrations.format_ = std::move(project.format);
@@ -198,7 +198,7 @@ Result<Looked> Migrations::look_before_applying() {
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {
-  return target_->await_replicas([&](const migration::Progress& progress) { context.narrator.say(progress.text); },
+  return target_->await_replicas([&](const migration::Progress& progress) { context.reporter.say(progress.text); },
                                  context.quit);
 }
 

@@ -1,6 +1,6 @@
-// migrations.h - a migrations directory and the database it is for, as the flags name them: what is pending now.
+// migrations.h - the migrations directory and the database named by the flags; computes what is pending.
 //
-// The directory is read once; the database each time. Belongs to one thread, as its Target does.
+// The directory is read once, and the database on every call. Belongs to one thread, like its Target.
 #pragma once
 
 #include <cstdint>
@@ -27,11 +27,11 @@ struct Looked {
 
 class Migrations {
  public:
-  // Errors: those of read_directory() and open_target(); plan_exit_code() tells 65 from 66.
+  // Errors: those of read_directory() and open_target(). plan_exit_code() maps them to 65 or 66.
   static Result<Migrations> open(const Context& context, Reach reach = Reach::kOnce);
 
-  // Reads the history and makes the plan. An unadopted history of another tool, or a fence of another
-  // target's name, is an error that names the command.
+  // Reads the history and computes the plan. Fails, with a suggested command, if another tool's history has not been
+  // adopted or the fence row belongs to another target.
   Result<Looked> look();
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
@@ -47,7 +47,7 @@ class Migrations {
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<migration::KnownStep> known() const { return migration::known_steps(directory_); }
   [[nodiscard]] const std::vector<Migration>& directory() const { return directory_; }
-  // What a message advises, in the words of the tool that the directory belongs to (rules/own_words.h).
+  // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_its_words(const std::string& message) const;
 
  private:
@@ -61,18 +61,18 @@ class Migrations {
 };
 
 Dialect dialect_of(const std::string& database_url);
-// --dialect, else by --database, else PostgreSQL.
+// From --dialect, else from --database, else PostgreSQL.
 Dialect dialect_of(const Settings& settings);
 PlanRequest plan_request(const Settings& settings);
-// How the directory is to be read. `notes`: gets a line for each file that is passed over.
+// Options for reading the directory. `notes` receives a line for each skipped file.
 SourceOptions source_options(const Settings& settings, std::vector<std::string>* notes = nullptr);
 migration::TargetOptions target_options(const Context& context, Reach reach = Reach::kOnce);
 // How long to wait for the session of an earlier applier, or for a database that has gone away during a step: the
 // shorter of --timeout and --lock-patience.
 Duration database_wait_limit(const Settings& settings);
 
-// Writes the target's name into its fence. Only another name there is an error: a role that may not write is no reason
-// to end a party that only votes, and who claims writes it, too.
+// Records the target's name in the fence row. Fails only if the row has another name: a party that only votes may lack
+// write privileges, and the applier also records the name when it claims the fence.
 std::optional<Error> bind(migration::Target& target);
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// signal_token.h - a stop request (Ctrl-C, SIGTERM) as a stop_token, for what waits for a database.
+// signal_token.h - exposes a stop request (Ctrl-C, SIGTERM) as a stop_token, for calls that wait for a database.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace syzygy::cli {
 
-// Watches from a thread of its own until it is destroyed; `stop` must outlive it.
+// Polls on its own thread until destroyed. `stop` must outlive it.
 class SignalToken {
  public:
   explicit SignalToken(const StopSource& stop)
@@ -28,7 +28,7 @@ class SignalToken {
 
  private:
   std::stop_source source_;
-  std::jthread watcher_;  // last: it uses what stands above
+  std::jthread watcher_;  // must be last: it uses the members above
 };
 
 }  // namespace syzygy::cli

@@ -1,5 +1,4 @@
-// stop_watch.h - turns the session's reasons to stop, and a time limit, into a stop_token while this thread works on
-// the target.
+// cancellation.h - provides a stop_token for database work, triggered by the session's stop conditions or a time limit.
 #pragma once
 
 #include <atomic>
@@ -14,18 +13,18 @@
 
 namespace syzygy::cli {
 
-// A fenced run goes on without contact: its commits are guarded. It ends when it is told to.
-inline bool heeded_by_fenced(Session::MustStop why) {
+// A fenced run continues without contact to the daemon, because the fence guards its commits.
+inline bool stops_fenced_run(Session::MustStop why) {
   return why == Session::MustStop::kTokenLost || why == Session::MustStop::kSevered ||
          why == Session::MustStop::kRequested;
 }
-inline bool heeded_by_unfenced(Session::MustStop why) { return why != Session::MustStop::kNo; }
+inline bool stops_unfenced_run(Session::MustStop why) { return why != Session::MustStop::kNo; }
 
-// Watches from a thread of its own until it is destroyed. The session must outlive it. `limit` 0: none.
-class StopWatch {
+// Polls on its own thread until destroyed. The session must outlive it. A `limit` of 0 means no time limit.
+class Cancellation {
  public:
-  StopWatch(const Session& session, Duration limit, bool (*heeds)(Session::MustStop))
-      : watcher_([this, &session, limit, heeds](const std::stop_token& over) {
+  Cancellation(const Session& session, Duration limit, bool (*stops)(Session::MustStop))
+      : watcher_([this, &session, limit, stops](const std::stop_token& over) {
           const BootTime until = limit.count() > 0 ? BootClock::now() + limit : BootTime::max();
           std::mutex mutex;
           std::condition_variable_any ended;
@@ -35,7 +34,7 @@ class StopWatch {
               timed_out_ = true;
               source_.request_stop();
             }
-            if (heeds(session.must_stop())) source_.request_stop();
+            if (stops(session.must_stop())) source_.request_stop();
             ended.wait_for(lock, over, std::chrono::milliseconds{50}, [] { return false; });
           }
         }) {}
@@ -46,7 +45,7 @@ class StopWatch {
  private:
   std::stop_source source_;
   std::atomic<bool> timed_out_{false};
-  std::jthread watcher_;  // last: it uses what stands above
+  std::jthread watcher_;  // must be last: it uses the members above
 };
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-#include "client/cli/run/ending.h"
+#include "client/cli/run/process_exit.h"
 
 #include <unistd.h>
 
@@ -26,7 +26,7 @@ void keep(std::shared_ptr<void> what) {
 
 int end(int code) {
   if (kSanitized) return code;
-  // As exit() does: whoever has to know that its words arrived has looked before.
+  // Errors are ignored, as in exit(): callers that depend on their output have already checked it.
   std::fflush(nullptr);
   ::_exit(code);
 }

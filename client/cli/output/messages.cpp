@@ -1,4 +1,4 @@
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -11,7 +11,7 @@
 namespace syzygy::cli {
 namespace {
 
-// Text of others on our terminal.
+// Escapes text from other processes before it reaches the terminal.
 std::string safe(const std::string& text) { return legible(text); }
 
 std::vector<std::string> counted(const v1::Round& round) {
@@ -25,7 +25,7 @@ std::vector<std::string> counted(const v1::Round& round) {
 std::string missing_text(const v1::Round& round) {
   if (round.missing_size() > 0) return "missing " + joined({round.missing().begin(), round.missing().end()});
   const auto needed = round.quorum().parties();
-  const auto& usual = round.cause().missing();  // by the round before
+  const auto& usual = round.cause().missing();  // inferred from the previous round
   if (!usual.empty() && round.present() + static_cast<unsigned>(usual.size()) == needed) {
     return "missing " + joined({usual.begin(), usual.end()});
   }
@@ -51,15 +51,15 @@ std::string gathering_line(const v1::Target& target, const v1::Round& round) {
     if (std::ranges::find(names, safe(visit.party())) == names.end() &&
         visit.at().seconds() >= round.opened_at().seconds()) {
       visitors.push_back(safe(visit.party()) +
-                         (visit.last_step().empty() ? "" : " (knows up to " + safe(visit.last_step()) + ")"));
+                         (visit.last_step().empty() ? "" : " (has migrations up to " + safe(visit.last_step()) + ")"));
     }
   }
-  if (!visitors.empty()) line += "; came with nothing pending: " + joined(visitors);
+  if (!visitors.empty()) line += "; ran with nothing pending: " + joined(visitors);
   for (const auto& d : round.diverged()) {
-    line += "; at odds with " + joined({d.other_parties().begin(), d.other_parties().end()}) + ": " +
+    line += "; plan differs from " + joined({d.other_parties().begin(), d.other_parties().end()}) + ": " +
             safe(d.first_difference());
   }
-  if (!round.waits_for().empty()) line += "; waits: " + safe(round.waits_for());
+  if (!round.waits_for().empty()) line += "; waiting: " + safe(round.waits_for());
   return line;
 }
 
@@ -104,11 +104,11 @@ std::string outcome_text(const v1::Round& round) {
         line += fmt::format(": {} step{}", outcome.steps_done(), outcome.steps_done() == 1 ? "" : "s");
       break;
     case v1::ROUND_STATE_FAILED:
-      line = "failed" + by;
+      line = "failed" + (outcome.applier_party().empty() ? "" : " in " + safe(outcome.applier_party()));
       if (!outcome.failed_step().empty()) line += " at step " + safe(outcome.failed_step());
       break;
     case v1::ROUND_STATE_INDETERMINATE:
-      line = "indeterminate: nobody knows how the run" + by + " ended";
+      line = "indeterminate: the outcome of the run" + by + " is unknown";
       break;
     default:
       return round.cause().text().empty() ? state_text(round.state()) : safe(round.cause().text());
@@ -125,19 +125,35 @@ std::string outcome_text(const v1::Round& round) {
 
 std::string outcome_line(const v1::Round& round) { return legible(outcome_text(round)); }
 
+std::string count_text(std::size_t steps, bool reverted) {
+  return fmt::format("{} {}", steps, reverted ? "reverted" : "applied");
+}
+
+std::string summary_text(const v1::Round& round, const std::string& own_party, const std::string& deferred) {
+  const auto& steps = round.plan().steps();
+  const v1::Outcome& outcome = round.outcome();
+  std::string text =
+      steps.empty() ? count_text(outcome.steps_done(), false)
+                    : count_text(static_cast<std::size_t>(steps.size()), steps[0].direction() == v1::DIRECTION_DOWN);
+  if (!outcome.applier_party().empty() && outcome.applier_party() != own_party)
+    text += " by " + safe(outcome.applier_party());
+  text += deferred;
+  return outcome.message().empty() ? text : text + " (" + safe(outcome.message()) + ")";
+}
+
 std::string round_line(const v1::Target& target, const v1::Round& round) {
   switch (round.state()) {
     case v1::ROUND_STATE_GATHERING:
       return gathering_line(target, round);
     case v1::ROUND_STATE_ELECTED:
       return safe(round.applier().party()) + " was elected" +
-             (round.applier().settling() ? " to look how the lost run ended" : " and claims the target") +
+             (round.applier().settling() ? " to determine the outcome of the lost run" : " and is claiming the fence") +
              (round.has_progress() && !round.progress().note().empty() ? "; " + safe(round.progress().note()) : "");
     case v1::ROUND_STATE_APPLYING: {
       const std::string step = step_text(round);
-      return safe(round.applier().party()) + " applies" + (step.empty() ? "" : ", " + step) +
+      return safe(round.applier().party()) + " is applying" + (step.empty() ? "" : ", " + step) +
              (round.sever_reason().empty() ? ""
-                                           : "; severed (" + safe(round.sever_reason()) + "), waiting for it to stop");
+                                           : "; aborted (" + safe(round.sever_reason()) + "), waiting for it to stop");
     }
     case v1::ROUND_STATE_RECOVERING:
       return "recovering: " +
@@ -153,19 +169,20 @@ std::string event_line(const v1::Event& event, const v1::Target&) {
   const auto because = [&] { return text.empty() ? std::string() : " (" + text + ")"; };
   switch (event.kind()) {
     case v1::EVENT_KIND_PARTY_JOINED:
-      return party + " is here";
+      return party + " joined";
     case v1::EVENT_KIND_PARTY_REPLACED:
-      return text.empty() ? party + " was replaced by a newer process of its own" : text;
+      return text.empty() ? party + " was replaced by a newer process of the same party" : text;
     case v1::EVENT_KIND_PARTY_LAPSED:
-      return party + " is gone" + because();
+      return party + " stopped responding" + because();
     case v1::EVENT_KIND_PARTY_REVIVED:
-      return party + " is back";
+      return party + " is responding again";
     case v1::EVENT_KIND_PARTY_LEFT:
       return party + " left" + because();
     case v1::EVENT_KIND_PARTY_VISITED:
-      return party + " came with nothing pending" + because();
+      return party + " ran with nothing pending" + because();
     case v1::EVENT_KIND_APPLIER_GRANTED:
-      return fmt::format("{} is elected{}, token {}", party, event.text() == "settle" ? " to look" : "", event.token());
+      return fmt::format("{} was elected{}, token {}", party,
+                         event.text() == "settle" ? " to determine the outcome" : "", event.token());
     case v1::EVENT_KIND_APPLIER_DECLINED:
       return party + " declined" + because();
     case v1::EVENT_KIND_STEP_PROGRESS:
@@ -173,37 +190,37 @@ std::string event_line(const v1::Event& event, const v1::Target&) {
     case v1::EVENT_KIND_BOUND:
       return "bound " + text + (event.actor().empty() ? "" : ", by " + safe(event.actor()));
     case v1::EVENT_KIND_SEVERED:
-      return "severed by " + safe(event.actor()) + because();
+      return "aborted by " + safe(event.actor()) + because();
     case v1::EVENT_KIND_PIN_SET:
-      return "the pin changed: " + text;
+      return "the pinned quorum changed: " + text;
     case v1::EVENT_KIND_EXCUSED:
-      return party + " is excused by " + safe(event.actor()) + because();
+      return party + " was excused by " + safe(event.actor()) + because();
     case v1::EVENT_KIND_EXCUSE_ENDED:
-      return party + " is excused no longer" + (event.actor().empty() ? "" : ", by " + safe(event.actor()) + because());
+      return party + " is no longer excused" + (event.actor().empty() ? "" : ", by " + safe(event.actor()) + because());
     case v1::EVENT_KIND_DIVERGED:
       return "parties disagree: " + text;
     case v1::EVENT_KIND_CONVERGED:
-      return "a disagreement is over";
+      return "the parties no longer disagree";
     case v1::EVENT_KIND_RESOLUTION_BEGUN:
-      return safe(event.actor()) + " resolves it" + because();
+      return safe(event.actor()) + " is resolving the round" + because();
     case v1::EVENT_KIND_EVIDENCE:
       return text;
     case v1::EVENT_KIND_GRACE_GIVEN:
       return "leases were extended" + because();
     case v1::EVENT_KIND_RESYNC_BEGUN:
-      return "the target resynchronises" + because();
+      return "the target is resynchronising" + because();
     case v1::EVENT_KIND_RESYNC_ENDED:
       return "the target has resynchronised";
     case v1::EVENT_KIND_VOTE_STANDS:
-      return party + " waits no longer" + because();
+      return party + " stopped waiting; its vote is kept" + because();
     case v1::EVENT_KIND_RELEASE_CAME:
-      return "release " + text + " runs in " + party;
+      return "release " + text + " started in " + party;
     case v1::EVENT_KIND_RELEASE_GONE:
-      return "the last instance of release " + text + " in " + party + " has ended";
+      return "the last instance of release " + text + " in " + party + " has stopped";
     case v1::EVENT_KIND_RELEASE_SILENT:
-      return "instances of release " + text + " in " + party + " fell silent: they may still run";
+      return "instances of release " + text + " in " + party + " stopped reporting and may still be running";
     case v1::EVENT_KIND_RELEASE_HEARD:
-      return "instances of release " + text + " in " + party + " are heard of again";
+      return "instances of release " + text + " in " + party + " are reporting again";
     case v1::EVENT_KIND_GATE_SET:
       return text + (event.actor().empty() ? "" : ", by " + safe(event.actor()));
     case v1::EVENT_KIND_ROUND_MOVED:
@@ -214,14 +231,13 @@ std::string event_line(const v1::Event& event, const v1::Target&) {
 }
 
 std::string resync_line(const v1::Resync& resync) {
-  return "the daemon's store went back in time, or began anew (" + safe(resync.why()) +
-         "); whoever was granted something before may still act on it, so nothing is granted until " +
-         time_text(resync.until());
+  return "the daemon's store was restored or reset (" + safe(resync.why()) +
+         "); an earlier applier may still be running, so elections are paused until " + time_text(resync.until());
 }
 
-std::string cause_text(const v1::Cause& cause, const Typed& typed) {
+std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete) {
   std::string text = safe(cause.text());
-  // With its day where the hour alone would mislead: a vote stands for a week.
+  // Includes the date if the time alone would mislead: a vote can be valid for a week.
   const auto minute = [&](const google::protobuf::Timestamp& moment) {
     constexpr std::int64_t kHalfADay = 43'200;
     const std::string at = time_text(moment);  // "2026-11-21 09:14:03 UTC"
@@ -230,13 +246,13 @@ std::string cause_text(const v1::Cause& cause, const Typed& typed) {
   };
   if (cause.state() == v1::ROUND_STATE_GATHERING) {
     if (cause.has_next_attempt_at()) text += " The hold ends at " + minute(cause.next_attempt_at());
-    if (cause.has_gives_up_at()) text += " Gives up at " + minute(cause.gives_up_at());
+    if (cause.has_gives_up_at()) text += " Times out at " + minute(cause.gives_up_at());
   }
-  for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + typed(safe(next.command()));
+  for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(safe(next.command()));
   return text;
 }
 
-std::string target_report(const v1::Target& target, const Typed& typed) {
+std::string target_report(const v1::Target& target, const CommandCompleter& complete) {
   std::string out = safe(target.name());
   if (target.has_pin()) {
     const auto& pin = target.pin();
@@ -246,27 +262,26 @@ std::string target_report(const v1::Target& target, const Typed& typed) {
   }
   out += fmt::format("  revision {}  token {}\n", target.revision(), target.token());
   if (!target.cause().text().empty()) {
-    std::string cause = "  " + cause_text(target.cause(), typed) + "\n";
+    std::string cause = "  " + cause_text(target.cause(), complete) + "\n";
     for (std::size_t at = cause.find('\n'); at + 1 < cause.size(); at = cause.find('\n', at + 1))
       cause.insert(at + 1, "  ");
     out += cause;
   }
   if (target.frozen())
     out +=
-        "  FROZEN: the daemon cannot go on from its record (of a newer version, damaged, or an invariant failed): see "
-        "its log\n";
+        "  FROZEN: the target's record is damaged, violates an invariant or was written by a newer syzygyd; see the "
+        "daemon's log\n";
   if (target.has_resync()) {
-    out += "  RESYNCHRONISES until " + time_text(target.resync().until()) + ": " + safe(target.resync().why()) +
-           "\n    The store went back in time, or began anew. Nothing is granted until then: whoever was granted "
-           "something "
-           "before may still act on it.\n    Parties that wait may go on waiting. A run that no fence guards ends as "
-           "INDETERMINATE: look at the database, then syzygy resolve.\n";
+    out += "  RESYNCHRONISING until " + time_text(target.resync().until()) + ": " + safe(target.resync().why()) +
+           "\n    The store was restored or reset. Elections are paused, because an earlier applier may still be "
+           "running.\n    Waiting parties resume automatically. An unfenced run becomes INDETERMINATE: inspect the "
+           "database, then run syzygy resolve.\n";
   }
   for (const auto& excuse : target.excuses()) {
     out += "  excused: " + safe(excuse.party()) + " until " + time_text(excuse.until()) + " (" + safe(excuse.reason()) +
            ")\n";
   }
-  if (target.rounds().empty()) out += "  no round gathers, applies or lingers\n";
+  if (target.rounds().empty()) out += "  idle: no active or recent round\n";
   for (const auto& round : target.rounds()) {
     out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", safe(round.id()), round.generation(),
                        state_text(round.state()), hash_text(round.plan_hash()), round.plan().steps_size(),
@@ -280,7 +295,7 @@ std::string target_report(const v1::Target& target, const Typed& typed) {
       if (member.absent()) {
         out += fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", safe(member.party()), safe(member.host()),
                            time_text(member.joined_at()), time_text(member.vote_until()),
-                           member.release().empty() ? "" : "  through with " + safe(member.release()),
+                           member.release().empty() ? "" : "  rolled out " + safe(member.release()),
                            member.reason().empty() ? "" : "  (" + safe(member.reason()) + ")");
         continue;
       }
@@ -292,13 +307,13 @@ std::string target_report(const v1::Target& target, const Typed& typed) {
     out += "  last: " + time_text(target.last_round().ended_at()) + "  " + outcome_line(target.last_round()) + "\n";
   }
   for (const auto& running : target.running()) {
-    out += fmt::format("  runs: {} in {}, {} instance{}{}\n", safe(running.release()), safe(running.party()),
+    out += fmt::format("  running: {} in {}, {} instance{}{}\n", safe(running.release()), safe(running.party()),
                        running.live() + running.silent(), running.live() + running.silent() == 1 ? "" : "s",
                        running.silent() == 0 ? "" : fmt::format(", {} of them silent", running.silent()));
   }
   for (const auto& visit : target.visits()) {
     out += "  nothing pending: " + safe(visit.party()) + " at " + time_text(visit.at()) +
-           (visit.last_step().empty() ? "" : ", knows up to " + safe(visit.last_step())) + "\n";
+           (visit.last_step().empty() ? "" : ", has migrations up to " + safe(visit.last_step())) + "\n";
   }
   return out;
 }

@@ -1,4 +1,4 @@
-#include "client/cli/output/retyped.h"
+#include "client/cli/output/suggested_command.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -29,41 +29,24 @@ std::string flag_text(const char* name, const std::string& value, const std::str
   return value == usual ? "" : std::string(" ") + name + " " + for_shell(legible(value));
 }
 
-std::string way_to_daemon(const Settings& settings) {
-  static const Settings kDefault;
-  std::string text;
-  const auto flag = [&](const char* name, const std::string& value, const std::string& usual) {
-    text += flag_text(name, value, usual);
-  };
-  flag("--daemon", settings.daemon, kDefault.daemon);
-  flag("--ca-file", settings.ca_file, "");
-  flag("--cert-file", settings.cert_file, "");
-  flag("--key-file", settings.key_file, "");
-  flag("--server-name", settings.server_name, "");
-  flag("--token-file", settings.token_file, "");
-  if (settings.tls && settings.ca_file.empty()) text += " --tls";
-  if (settings.insecure_token) text += " --insecure-token";
-  return text;
-}
-
-std::string way_to_database(const Settings& settings) {
+std::string database_flags(const Settings& settings) {
   static const Settings kDefault;
   return database(settings.database) + password_command(settings.password_command) +
          flag_text("--application", settings.application, kDefault.application);
 }
 
-std::string way_to_directory(const Settings& settings) {
+std::string directory_flags(const Settings& settings) {
   return flag_text("--dir", settings.dir, "") + flag_text("--format", settings.format, "");
 }
 
-std::string part_in_round(const Settings& settings) {
+std::string round_flags(const Settings& settings) {
   std::string text = flag_text("--party", settings.party, "");
   if (settings.quorum) text += " --quorum " + std::to_string(*settings.quorum);
   for (const std::string& party : settings.expect) text += flag_text("--expect", party, "");
   return text;
 }
 
-// What a command needs that messages advise; those that are named behind another one's words come first.
+// Which flags a suggested command needs. The first match wins, so "history adopt" must precede "history".
 struct Advised {
   std::string_view words;
   bool target, round, database, directory, daemon, reason;
@@ -85,7 +68,7 @@ constexpr Advised kAdvised[] = {
     {"migrate", true, true, true, true, true, false, false},
 };
 
-// Where the arguments end that stand behind a command's words: flags with their values, and an id where it takes one.
+// Finds the end of the arguments that follow a command's name: flags, their values, and an id if it takes one.
 std::size_t end_of_arguments(std::string_view text, std::size_t at, bool takes_id) {
   static constexpr std::string_view kAlone[] = {
       "--print",       "--pre-deploy",  "--post-deploy",    "--tls",  "--attest-stopped", "--attest-database-gone",
@@ -110,22 +93,39 @@ std::size_t end_of_arguments(std::string_view text, std::size_t at, bool takes_i
     if (is_id) takes_id = false;
     wants_value = is_flag && std::ranges::find(kAlone, word) == std::end(kAlone);
     at += 1 + word.size();
-    if (at != end) break;  // a full stop behind it
+    if (at != end) break;  // the sentence ends here
   }
   return at;
 }
 
 }  // namespace
 
-std::string told(const Settings& settings, const Error& error) {
-  if (error.reason != "UNAUTHENTICATED" || settings.token_file.empty()) return error.message;
-  return "the daemon has another token than " + legible(settings.token_file) +
-         " holds; --token-file must name a copy of the file that syzygyd was given with its own --token-file";
+std::string daemon_flags(const Settings& settings) {
+  static const Settings kDefault;
+  std::string text;
+  const auto flag = [&](const char* name, const std::string& value, const std::string& usual) {
+    text += flag_text(name, value, usual);
+  };
+  flag("--daemon", settings.daemon, kDefault.daemon);
+  flag("--ca-file", settings.ca_file, "");
+  flag("--cert-file", settings.cert_file, "");
+  flag("--key-file", settings.key_file, "");
+  flag("--server-name", settings.server_name, "");
+  flag("--token-file", settings.token_file, "");
+  if (settings.tls && settings.ca_file.empty()) text += " --tls";
+  if (settings.insecure_token) text += " --insecure-token";
+  return text;
 }
 
-std::string retyped(const Settings& settings) { return way_to_database(settings) + way_to_daemon(settings); }
+std::string error_text(const Settings& settings, const Error& error) {
+  if (error.reason != "UNAUTHENTICATED" || settings.token_file.empty()) return error.message;
+  return "the daemon rejected the token in " + legible(settings.token_file) +
+         ": it is invalid or revoked. Pass a valid token with --token-file";
+}
 
-std::string with_whole_commands(const Settings& settings, const std::string& message) {
+std::string connection_flags(const Settings& settings) { return database_flags(settings) + daemon_flags(settings); }
+
+std::string complete_commands(const Settings& settings, const std::string& message) {
   static constexpr std::string_view kName = "syzygy ";
   std::string whole;
   std::size_t copied = 0;
@@ -139,7 +139,7 @@ std::string with_whole_commands(const Settings& settings, const std::string& mes
     const std::size_t begin = at + kName.size() + command->words.size();
     const std::size_t end = end_of_arguments(message, begin, command->step);
     const std::string given = message.substr(begin, end - begin);
-    // "the next syzygy migrate finds out", "run syzygy resolve again" speak of one that was typed before.
+    // "the next syzygy migrate" and "run syzygy resolve again" mention a command rather than suggest a new one.
     const bool alone = message.substr(0, at).ends_with("\n  ") && (end == message.size() || message[end] == '\n');
     if (given.empty() && !alone && (command->words == "migrate" || message.substr(end).starts_with(" again"))) continue;
     std::string lacks;
@@ -147,12 +147,12 @@ std::string with_whole_commands(const Settings& settings, const std::string& mes
       if (needed && !given.contains(flag)) lacks += text;
     };
     add(command->target, "--target", flag_text("--target", settings.target, ""));
-    add(command->round, "--party", part_in_round(settings));
-    // What the daemon saw of a target, or what stands in the database.
+    add(command->round, "--party", round_flags(settings));
+    // `history --target` asks the daemon; otherwise `history` reads the database.
     const bool of_daemon = command->words == "history" && given.contains("--target");
-    add(command->database && !of_daemon && !settings.database.empty(), "--database", way_to_database(settings));
-    add(command->directory, "--dir", way_to_directory(settings));
-    add(command->daemon || of_daemon, "--daemon", way_to_daemon(settings));
+    add(command->database && !of_daemon && !settings.database.empty(), "--database", database_flags(settings));
+    add(command->directory, "--dir", directory_flags(settings));
+    add(command->daemon || of_daemon, "--daemon", daemon_flags(settings));
     add(command->reason, "--reason", " --reason \"...\"");
     whole += message.substr(copied, end - copied) + lacks;
     copied = end;
@@ -160,19 +160,19 @@ std::string with_whole_commands(const Settings& settings, const std::string& mes
   return whole + message.substr(copied);
 }
 
-std::string typed_here(const std::string& command, const Settings& settings) {
+std::string with_connection_flags(const std::string& command, const Settings& settings) {
   std::string text = command.substr(0, command.find("   #"));
   const std::string remark = command.substr(text.size());
   constexpr std::string_view kOpen = " --database URL";
   if (const std::size_t at = text.find(kOpen); at != std::string::npos && !settings.database.empty()) {
-    text.replace(at, kOpen.size(), way_to_database(settings));
+    text.replace(at, kOpen.size(), database_flags(settings));
   }
   static constexpr std::string_view kAsksDaemon[] = {"status", "doctor",  "target", "sever",
                                                      "leave",  "resolve", "vote",   "presence"};
   const bool asks = std::ranges::any_of(
       kAsksDaemon, [&](std::string_view name) { return text.starts_with("syzygy " + std::string(name)); });
   if (!asks) return text + remark;
-  // What it says itself is not said twice.
+  // Do not repeat flags that the command already has.
   Settings rest = settings;
   if (text.contains("--daemon ")) rest.daemon = Settings().daemon;
   if (text.contains("--server-name ")) rest.server_name.clear();
@@ -181,11 +181,11 @@ std::string typed_here(const std::string& command, const Settings& settings) {
     rest.ca_file.clear();
     rest.tls = false;
   }
-  return text + way_to_daemon(rest) + remark;
+  return text + daemon_flags(rest) + remark;
 }
 
 std::string rebind_command(const Settings& settings, const std::string& reason) {
-  return "syzygy target rebind " + for_shell(legible(settings.target)) + retyped(settings) + " --reason " +
+  return "syzygy target rebind " + for_shell(legible(settings.target)) + connection_flags(settings) + " --reason " +
          for_shell(reason);
 }
 

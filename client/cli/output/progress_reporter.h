@@ -1,5 +1,5 @@
-// narrator.h - speaks while a client waits: one live line on a terminal; elsewhere a plain line per change and at least
-// one a minute.
+// progress_reporter.h - prints messages and the current status. On a terminal the status is one line that is redrawn;
+// otherwise a line is printed for each change, and at least once a minute.
 //
 // Writes to standard error, so that a wrapped command's output stays clean. Belongs to one thread.
 #pragma once
@@ -13,18 +13,18 @@
 
 namespace syzygy::cli {
 
-class Narrator {
+class ProgressReporter {
  public:
-  explicit Narrator(bool terminal, int columns);
+  explicit ProgressReporter(bool terminal, int columns);
 
-  // A sentence of its own, which stays. Said again and again (who polls, tells each time), it is written once a minute.
+  // Prints a permanent line. Consecutive identical lines, as from a polling loop, are printed once a minute.
   void say(const std::string& line);
   void warn(const std::string& line);
 
-  // What is going on now: the live line, or a plain line where it changed.
+  // Sets the current status. An empty line clears it.
   void now(const std::string& line);
 
-  // Call at least once a second: refreshes the waiting time, and breaks the silence of logs.
+  // Call at least once a second. Updates the elapsed time, and repeats the status in a log that has been silent.
   void tick();
 
  private:
@@ -36,7 +36,7 @@ class Narrator {
   std::size_t columns_;
   bool drawn_ = false;
   std::string line_;
-  std::string said_;  // last
+  std::string said_;  // the last permanent line
   BootTime since_;
   BootTime spoke_;
 };

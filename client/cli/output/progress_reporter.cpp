@@ -1,10 +1,10 @@
-#include "client/cli/output/narrator.h"
+#include "client/cli/output/progress_reporter.h"
 
 #include <cstdio>
 #include <utility>
 
 #include "base/shown.h"
-#include "client/cli/output/words.h"
+#include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
 namespace {
@@ -15,13 +15,13 @@ void put(const std::string& text) { std::fwrite(text.data(), 1, text.size(), std
 
 }  // namespace
 
-Narrator::Narrator(bool terminal, int columns)
+ProgressReporter::ProgressReporter(bool terminal, int columns)
     : terminal_(terminal),
       columns_(columns > 20 ? static_cast<std::size_t>(columns) : 80),
       since_(BootClock::now()),
       spoke_(since_) {}
 
-void Narrator::say(const std::string& line) {
+void ProgressReporter::say(const std::string& line) {
   if (line == said_ && BootClock::now() - spoke_ < kSilenceMax) return;
   said_ = line;
   erase();
@@ -30,9 +30,9 @@ void Narrator::say(const std::string& line) {
   draw();
 }
 
-void Narrator::warn(const std::string& line) { say("warning: " + line); }
+void ProgressReporter::warn(const std::string& line) { say("warning: " + line); }
 
-void Narrator::now(const std::string& line) {
+void ProgressReporter::now(const std::string& line) {
   std::string fit = shown(line);
   if (fit == line_) return;
   line_ = std::move(fit);
@@ -45,7 +45,7 @@ void Narrator::now(const std::string& line) {
   }
 }
 
-void Narrator::tick() {
+void ProgressReporter::tick() {
   if (terminal_) return draw();
   if (!line_.empty() && BootClock::now() - spoke_ >= kSilenceMax) {
     put("syzygy: " + line_ + "; waiting " + waited() + "\n");
@@ -54,13 +54,13 @@ void Narrator::tick() {
   }
 }
 
-void Narrator::draw() {
+void ProgressReporter::draw() {
   if (!terminal_ || line_.empty()) return;
   std::string text = line_ + "; waiting " + waited();
   if (text.size() >= columns_) {
     text.resize(columns_ - 4);
     while (!text.empty() && (static_cast<unsigned char>(text.back()) & 0xC0) == 0x80)
-      text.pop_back();  // not half a character
+      text.pop_back();  // do not split a UTF-8 character
     if (!text.empty() && static_cast<unsigned char>(text.back()) >= 0xC0) text.pop_back();
     text += "...";
   }
@@ -69,13 +69,13 @@ void Narrator::draw() {
   drawn_ = true;
 }
 
-void Narrator::erase() {
+void ProgressReporter::erase() {
   if (!drawn_) return;
   put("\r\x1b[2K");
   drawn_ = false;
 }
 
-std::string Narrator::waited() const {
+std::string ProgressReporter::waited() const {
   return duration_text(std::chrono::duration_cast<Duration>(BootClock::now() - since_));
 }
 
