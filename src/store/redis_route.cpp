@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/name.h"
-#include "base/written.h"
+#include "base/text_decoding.h"
 
 namespace syzygy {
 namespace {
@@ -28,7 +28,7 @@ Result<void> read_password(RedisLogin& login) {
   std::string line(kPasswordBytesMax, '\0');
   file.read(line.data(), static_cast<std::streamsize>(line.size()));
   line.resize(static_cast<std::size_t>(file.gcount()));
-  auto text = as_written(line);
+  auto text = decode_text(line);
   if (!text) {
     return failure(ErrorCode::kInvalidArgument, "STORE_PASSWORD_FILE",
                    fmt::format("--store: the password file {} {}.", printable(login.password_file, 400), text.error()),

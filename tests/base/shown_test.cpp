@@ -1,5 +1,5 @@
 // What others wrote, made fit for a line of ours.
-#include "base/shown.h"
+#include "base/escaping.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// shown.h - sanitises external text, such as a name in a file or a parser's error, for use in messages.
+// escaping.h - sanitises external text, such as a name in a file or a parser's error, for use in messages.
 //
 // Unlike printable() (name.h), which is for arbitrary bytes, these functions keep non-ASCII letters.
 #pragma once

@@ -1,4 +1,4 @@
-// deed.h - an entry of the audit log. Each entry holds the hash of the previous one, so gaps and changes are
+// audit_entry.h - an entry of the audit log. Each entry holds the hash of the previous one, so gaps and changes are
 // detectable.
 //
 // An operator command writes two entries: the request, which is durable before the command runs, and the result, whose
@@ -15,7 +15,7 @@
 
 namespace syzygy::access {
 
-struct Deed {
+struct AuditEntry {
   std::uint64_t sequence = 0;  // starts at 1, without gaps
   std::string before;          // hash_of() the previous entry; empty in the first
   Instant at;                  // the store's time
@@ -29,20 +29,20 @@ struct Deed {
   std::uint64_t revision = 0;  // the target's revision after the command
   std::uint64_t answers = 0;   // for "done" and "refused": the sequence of the request
 
-  friend bool operator==(const Deed&, const Deed&) = default;
+  friend bool operator==(const AuditEntry&, const AuditEntry&) = default;
 };
 
-inline constexpr std::uint64_t kDeedsKept = 50'000;  // the newest; older ones are dropped
+inline constexpr std::uint64_t kAuditEntriesKept = 50'000;  // the newest; older ones are dropped
 
-std::string encode(const Deed& deed);
-Result<Deed> decode_deed(std::string_view bytes);
-std::string hash_of(const Deed& deed);  // SHA-256 of encode(), hexadecimal
+std::string encode(const AuditEntry& entry);
+Result<AuditEntry> decode_audit_entry(std::string_view bytes);
+std::string hash_of(const AuditEntry& entry);  // SHA-256 of encode(), hexadecimal
 
 // Verifies the hash chain. Pass the entries in order, oldest first.
 class ChainCheck {
  public:
   // Returns a description of the problem, which names the entry; empty if the entry is valid.
-  std::string next(const Deed& deed);
+  std::string next(const AuditEntry& entry);
   // Checks both ends of the chain, given the sequence and hash that the log records for its newest entry.
   [[nodiscard]] std::string end(std::uint64_t last, const std::string& hash) const;
 

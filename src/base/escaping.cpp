@@ -1,4 +1,4 @@
-#include "base/shown.h"
+#include "base/escaping.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// written.h - decodes a small hand-edited text file, such as a token, a password or a list.
+// text_decoding.h - decodes a small hand-edited text file, such as a token, a password or a list.
 //
 // Editors may add a byte-order mark, end lines with CR LF, or save as UTF-16; `echo` adds a line break. Pure.
 #pragma once
@@ -10,7 +10,7 @@
 namespace syzygy {
 
 // Removes a UTF-8 byte-order mark and converts CR LF to LF. The error is a predicate, to follow the file's name.
-inline std::expected<std::string, std::string> as_written(std::string_view bytes) {
+inline std::expected<std::string, std::string> decode_text(std::string_view bytes) {
   if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
     return std::unexpected("is UTF-16; save it as UTF-8");
   }
