@@ -89,6 +89,9 @@ void bind(Draft& draft, const Binding& binding, Event said) {
   if (!another || PLANTED(success_outlives_database)) return;
   record.opaque_applied.clear();
   record.history = {};
+  forget_history(draft);
+  end_ballots(draft);
+  record.gate.opened.reset();
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering) continue;
     for (Member& member : round.members) end_vote(draft, round, member, "it voted for another database");

@@ -8,7 +8,8 @@ namespace syzygy::round {
 namespace {
 
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
-// 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity
+// 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity;
+// 7: release sets
 constexpr std::uint64_t kCommandVersion = 7;
 
 std::unexpected<Error> corrupt(std::string_view what) {
@@ -56,15 +57,23 @@ Result<Command> decode_alternative(std::uint64_t index, Decoder& decoder) {
   }
 }
 
+bool needs_version_6(const Record& record) {
+  const auto of_member = [](const Member& member) { return member.unattended || member.accepts_prefix; };
+  const auto of_round = [&](const Round& round) {
+    return round.hold_until != Instant{} || round.prefix > 0 || std::ranges::any_of(round.members, of_member);
+  };
+  const auto of_presence = [](const auto& entry) { return entry.second.silent_since != Instant{}; };
+  const ReleaseGate& gate = record.gate;
+  return *record.catalog != Catalog{} || !record.ballots.empty() || record.archived || gate.opened || gate.unreported ||
+         gate.paused || !gate.compatible.empty() || !gate.rejected.empty() || gate.rejections_ended != Instant{} ||
+         gate.expire_after.count() != 0 || gate.expiry_from != Instant{} ||
+         std::ranges::any_of(record.rounds, of_round) || (record.past && of_round(*record.past)) ||
+         std::ranges::any_of(record.guests, of_member) || std::ranges::any_of(gate.presences.all(), of_presence);
+}
+
 // The lowest version that can say what the record holds.
 std::uint64_t version_of(const Record& record) {
-  const auto unattended = [](const Round& round) {
-    return round.unreported_gone != Instant{} || std::ranges::any_of(round.members, &Member::unattended);
-  };
-  if (std::ranges::any_of(record.rounds, unattended) || (record.past && unattended(*record.past)) ||
-      std::ranges::any_of(record.guests, &Member::unattended)) {
-    return 6;
-  }
+  if (needs_version_6(record)) return 6;
   const auto active = [](const Round& round) { return round.progress && round.progress->activity; };
   if (std::ranges::any_of(record.rounds, active) || (record.past && active(*record.past))) return 5;
   const auto of_unknown_stage = [](const Step& step) { return step.stage == Stage::kUnknown; };
@@ -87,14 +96,19 @@ std::uint64_t version_of(const Event& event) { return event.kind > EventKind::kR
 
 // Likewise: a repeated request is known by these bytes, also by a daemon of another version.
 std::uint64_t version_of(const Command& command) {
-  if (const auto* set = std::get_if<SetTarget>(&command)) return set->known_only ? 4 : 3;
+  if (const auto* set = std::get_if<SetTarget>(&command)) return set->archive ? 7 : set->known_only ? 4 : 3;
   if (const auto* progressed = std::get_if<Progressed>(&command)) return progressed->activity ? 6 : 3;
   if (const auto* join = std::get_if<Join>(&command)) {
-    if (join->unattended) return 7;
+    const bool lists = join->manifest || (join->snapshot && join->snapshot->applied);
+    if (lists || join->unattended || join->accepts_prefix || join->pre_deploy) return 7;
     const bool tells = join->snapshot && (!join->snapshot->standing.empty() || join->snapshot->standing_all);
     return join->vote_for.count() != 0 || join->hold.count() != 0 || tells ? 5 : 3;
   }
-  if (const auto* set = std::get_if<SetGate>(&command)) return set->confirm_unreported ? 7 : 5;
+  if (const auto* set = std::get_if<SetGate>(&command)) {
+    const bool declares = !set->compatible.empty() || set->compatible_scope != CompatibleScope::kKnownSteps;
+    return set->confirm_unreported || set->close || set->pause || set->expire_after || declares ? 7 : 5;
+  }
+  if (std::holds_alternative<RegisterRelease>(command) || std::holds_alternative<RejectedReport>(command)) return 7;
   return std::holds_alternative<Vote>(command) || std::holds_alternative<Attend>(command) ? 5 : 3;
 }
 

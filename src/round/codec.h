@@ -12,7 +12,7 @@
 namespace syzygy::round {
 
 // 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity;
-// 6: unattended runs
+// 6: release sets and ballots
 inline constexpr std::uint64_t kRecordVersion = 6;
 
 std::string encode(const Record& record);

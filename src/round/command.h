@@ -31,6 +31,7 @@ struct Snapshot {
   std::string last_step;
   std::vector<StepId> standing;  // the newest of all that stands there, newest last; empty: an older client
   bool standing_all = false;
+  std::optional<std::vector<ListedStep>> applied = {};  // the whole history; nullopt: the client does not list it
 
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
@@ -80,8 +81,11 @@ struct Join {
   std::optional<Memory> memory;
   Duration vote_for{0};  // 0: no vote. Else its party's vote stands so long
   Duration hold{0};
-  StepNames step_names = {};  // decide nothing, and are no part of the request's encoding
-  bool unattended = false;    // see Member
+  StepNames step_names = {};              // decide nothing, and are no part of the request's encoding
+  bool unattended = false;                // see Member
+  bool accepts_prefix = false;            // likewise
+  std::optional<Manifest> manifest = {};  // of `release`, and of the vote
+  bool pre_deploy = false;                // the stage that was asked for, which a join without a plan cannot show
 };
 
 struct Renew {
@@ -192,6 +196,7 @@ struct SetTarget {
   Duration excuse_for{0};  // 0 ends the excuse
   std::optional<Binding> rebind;
   bool known_only = false;  // an excuse of a name that never came to this target is refused
+  std::optional<bool> archive = {};
 };
 
 // A party votes without a process that waits, for a plan that somebody has brought; or takes its vote back.
@@ -222,18 +227,37 @@ struct Attend {
   std::vector<Heard> heard = {};  // others, since the daemon last wrote that down
 };
 
+// The daemon refused a report that claimed to be from this party. Only the service submits it.
+struct RejectedReport {
+  PartyName party;
+};
+
+// Tells which migrations a release ships.
+struct RegisterRelease {
+  ReleaseName release;
+  Manifest manifest;
+};
+
+enum class CompatibleScope : std::uint8_t { kKnownSteps, kAllSteps, kNone };
+
 // What an operator says about the release gate.
 struct SetGate {
   RequestId request;
   std::string actor;
   std::string reason;
   std::optional<GateMode> mode;
-  bool open = false;                // the rounds that gather now pass, whatever runs
+  bool open = false;                // see Override
   std::string confirm_gone;         // a silent instance, or a party: all of its silent ones
   PartyName forget;                 // its reports were a mistake
   PartyName exempt;                 // need not report
   Duration exempt_for{0};           // 0 ends that
   bool confirm_unreported = false;  // for the rounds that gather now: old code that never reported has stopped
+  bool close = false;               // ends the override
+  std::optional<bool> pause = {};
+  std::optional<Duration> expire_after = {};
+  std::string compatible = {};  // see ReleaseGate
+  CompatibleScope compatible_scope = CompatibleScope::kKnownSteps;
+  bool known_only = false;  // an unknown target or party is refused. Not part of the request's encoding
 };
 
 // Time passed: leases and deadlines end, lingering rounds retire. Any command does the same first.
@@ -254,7 +278,7 @@ struct Remind {
 };
 
 using Command = std::variant<Join, Renew, Confirm, Progressed, Report, Leave, SeverRound, ResolveBegin, ResolveFinish,
-                             SetTarget, Tick, Grace, Remind, Vote, Attend, SetGate>;
+                             SetTarget, Tick, Grace, Remind, Vote, Attend, SetGate, RegisterRelease, RejectedReport>;
 
 // Stable bytes of a command's body: the digest behind "same id, same body", and what a replay file holds.
 std::string encode(const Command& command);

@@ -3,6 +3,7 @@
 #include "round/history.h"
 #include "round/past.h"
 #include "round/planted.h"
+#include "round/rules.h"
 
 namespace syzygy::round {
 
@@ -42,6 +43,7 @@ void Draft::move(Round& round, State to, std::string why) {
     event.token = round.grant->token;
   }
   round.state = to;
+  round.hold_until = Instant{};
   // Nothing runs any more. Without the activity, an older daemon can read the record again (codec.h).
   if (round.progress && (is_final(to) || to == State::kIndeterminate)) round.progress->activity.reset();
 }
@@ -66,6 +68,7 @@ void Draft::conclude(Round& round, State to, Outcome outcome) {
     return;
   }
   settle_time(round);
+  learn_outcome(*this, round);
   if (to != State::kSucceeded) return;
   if (round.plan.opaque) record.opaque_applied[round.plan.stage] = round.hash;
   learn_history(record, round);

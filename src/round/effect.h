@@ -80,6 +80,7 @@ struct Reply {
   Token token;                  // ResolveBegin: the one granted; Renew: the one still held
   std::optional<Instant> lease_until;
   std::string notice;
+  bool vote_changed = false;  // the party now votes for something else than before
 
   friend bool operator==(const Reply&, const Reply&) = default;
 };

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
+#include <vector>
 
 #include "round/gate.h"
 #include "round/planted.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -31,9 +34,6 @@ void grant(Draft& draft, Round& round, const Member& member, bool settle) {
                           : round.state == State::kRecovering ? "takes over"
                                                               : "the quorum is complete";
   const IncarnationId incarnation = member.incarnation;
-  if (round.state == State::kGathering && !draft.record.gate.reporters.empty()) {
-    round.tolerates = look_at_gate(draft.record, round, draft.now).tolerates;
-  }
   draft.move(round, State::kElected, why);
   if (!draft.broken.empty()) return;
   round.grant = std::move(given);
@@ -43,6 +43,37 @@ void grant(Draft& draft, Round& round, const Member& member, bool settle) {
   event.incarnation = incarnation;
   event.token = draft.record.token;
   event.text = settle ? "settle" : "";
+}
+
+// Lent ballots become members and the gate's inputs are stored, so that nothing later changes why it was elected.
+void freeze(Draft& draft, Round& round) {
+  const Record& record = draft.record;
+  if (!is_gated(round.plan)) return;
+  if (!PLANTED(tolerated_not_frozen)) round.tolerates = named_releases(record, round);
+  const auto overridden = [&](const Step& step) { return record.gate.opened->waiver.steps.contains(tag_of(step)); };
+  if (record.gate.opened && std::ranges::any_of(round.plan.steps, overridden)) {
+    round.gate_opened = record.gate.opened->waiver.actor + ": " + record.gate.opened->waiver.reason;
+  }
+  std::vector<Member> lent;
+  for (const Support::Backer& backer : Support(record, round).of(round.plan.steps.size() - 1)) {
+    if (backer.lent != nullptr) lent.push_back(*backer.member);
+  }
+  for (Member& member : lent) {
+    member.incarnation.value += "/lent";  // its process may be waiting in another round
+    member.absent = true;
+    member.may_apply = false;
+    member.has_from = 0;
+    draft.note(EventKind::kPartyJoined, &round, member).text = "its vote contains these migrations";
+    round.members.push_back(std::move(member));
+  }
+}
+
+// Whether every party of the round would also count in a round for a prefix of its plan.
+bool all_would_follow(const Record& record, const Round& round) {
+  return std::ranges::all_of(round.members, [&](const Member& member) {
+    if (member.standing != Standing::kLive) return true;
+    return member.absent ? record.ballots.contains(member.party) : member.accepts_prefix;
+  });
 }
 
 Outcome judged(std::string message, const Round& round) {
@@ -154,11 +185,23 @@ void elect(Draft& draft) {
     const bool freed = PLANTED(indeterminate_frees_target) && held != nullptr && held->state == State::kIndeterminate;
     if (held != nullptr && !freed && !PLANTED(two_holders)) return;
   }
+  std::vector<std::pair<Round*, std::size_t>> prefixes;
   for (Round& round : draft.record.rounds) {
-    if (round.state != State::kGathering || !quorum_complete(draft.record, round)) continue;
-    if (gate_is_shut(draft.record, round, draft.now)) continue;
-    if (const Member* chosen = first_applier(draft.record, round, draft.now))
-      return grant(draft, round, *chosen, false);
+    if (round.state != State::kGathering) continue;
+    const std::size_t ready = ready_steps(draft.record, round, draft.now);
+    const Member* chosen = ready > 0 ? first_applier(draft.record, round, draft.now) : nullptr;
+    if (chosen == nullptr) continue;
+    if (ready == round.plan.steps.size()) {
+      const Member applier = *chosen;
+      freeze(draft, round);
+      return grant(draft, round, applier, false);
+    }
+    if (all_would_follow(draft.record, round) && !PLANTED(prefix_waits)) prefixes.emplace_back(&round, ready);
+  }
+  for (const auto& [round, ready] : prefixes) {
+    round->prefix = ready;
+    draft.end(*round, State::kSuperseded,
+              "the migrations up to " + round->plan.steps[ready - 1].id.value + " can be applied first");
   }
 }
 

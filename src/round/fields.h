@@ -52,7 +52,7 @@ void fields(Io& io, Member& v) {
      v.order, v.seen_token, v.joined_at, v.lease_ttl, v.lease_until, v.graced, v.deadline, v.declined_until,
      v.standing);
   if (io.version >= 4) io(v.vote_until, v.voted_since, v.absent, v.reason, v.hold);
-  if (io.version >= 6) io(v.unattended);
+  if (io.version >= 6) io(v.unattended, v.accepts_prefix);
 }
 template <class Io>
 void fields(Io& io, Grant& v) {
@@ -90,7 +90,7 @@ void fields(Io& io, Round& v) {
      v.remaining_from, v.progress, v.sever, v.resolution, v.outcome, v.acknowledged, v.diverged, v.opened_at,
      v.elected_at, v.ended_at, v.linger_until);
   if (io.version >= 4) io(v.tolerates, v.gate_opened);
-  if (io.version >= 6) io(v.unreported_gone);
+  if (io.version >= 6) io(v.hold_until, v.prefix);
 }
 template <class Io>
 void fields(Io& io, Visit& v) {
@@ -111,6 +111,65 @@ void fields(Io& io, Answered& v) {
 template <class Io>
 void fields(Io& io, Presence& v) {
   io(v.party, v.release, v.host, v.since, v.lease_until, v.held_back, v.silent);
+  if (io.version >= 6) io(v.silent_since);
+}
+template <class Io>
+void fields(Io& io, ListedStep& v) {
+  io(v.id, v.checksum, v.stage);
+}
+template <class Io>
+void fields(Io& io, Manifest& v) {
+  io(v.steps, v.floor);
+}
+template <class Io>
+void fields(Io& io, StepKey& v) {
+  io(v.id, v.checksum);
+}
+template <class Io>
+void fields(Io& io, CatalogEntry& v) {
+  io(v.number, v.stage, v.applied, v.changed, v.first_seen, v.removed_at);
+}
+template <class Io>
+void fields(Io& io, StepSet::Range& v) {
+  io(v.first, v.last);
+}
+template <class Io>
+void fields(Io& io, StepSet& v) {
+  io(v.ranges, v.floor);
+}
+template <class Io>
+void fields(Io& io, Release& v) {
+  io(v.steps, v.exact, v.registered_at, v.redefined_at);
+}
+template <class Io>
+void fields(Io& io, Catalog& v) {
+  io(v.steps, v.releases, v.next_number, v.has_history);
+}
+template <class Io>
+void fields(Io& io, SharedCatalog& v) {
+  if constexpr (requires { io.out; }) {
+    io(const_cast<Catalog&>(*v));  // written, never changed
+  } else {
+    Catalog catalog;
+    io(catalog);
+    v.assign(std::move(catalog));
+  }
+}
+template <class Io>
+void fields(Io& io, Ballot& v) {
+  io(v.voter, v.steps, v.asked, v.since, v.casters, v.replaced);
+}
+template <class Io>
+void fields(Io& io, Waiver& v) {
+  io(v.actor, v.reason, v.at, v.steps, v.all_steps);
+}
+template <class Io>
+void fields(Io& io, Override& v) {
+  io(v.waiver, v.until, v.instances, v.parties);
+}
+template <class Io>
+void fields(Io& io, Rejection& v) {
+  io(v.since, v.until);
 }
 template <class Io>
 void fields(Io& io, ReleaseGate& v) {
@@ -121,6 +180,8 @@ void fields(Io& io, ReleaseGate& v) {
     io(v.presences.change());
   }
   io(v.reporters, v.exempt, v.gone, v.unsure_until, v.next_silence);
+  if (io.version < 6) return;
+  io(v.opened, v.unreported, v.paused, v.compatible, v.rejected, v.rejections_ended, v.expire_after, v.expiry_from);
 }
 template <class Io>
 void fields(Io& io, Resync& v) {
@@ -176,6 +237,7 @@ void fields(Io& io, Record& v) {
   io(v.graced_boot);
   if (io.version >= 4) io(v.gate);
   if (io.version >= 2) io(v.epoch, v.former, v.resync);
+  if (io.version >= 6) io(v.catalog, v.ballots, v.archived);
 }
 template <class Io>
 void fields(Io& io, Event& v) {
@@ -189,6 +251,7 @@ template <class Io>
 void fields(Io& io, Snapshot& v) {
   io(v.token, v.last_outcome, v.recent, v.last_step);
   if (io.version >= 5) io(v.standing, v.standing_all);
+  if (io.version >= 7) io(v.applied);
 }
 template <class Io>
 void fields(Io& io, Finding& v) {
@@ -207,7 +270,7 @@ void fields(Io& io, Join& v) {
   io(v.request, v.party, v.plan, v.quorum, v.timeout, v.lease, v.may_apply, v.fail_on_divergence, v.again, v.checked,
      v.binding, v.snapshot, v.host, v.client_version, v.release, v.fresh_round, v.memory);
   if (io.version >= 5) io(v.vote_for, v.hold);
-  if (io.version >= 7) io(v.unattended);
+  if (io.version >= 7) io(v.unattended, v.accepts_prefix, v.manifest, v.pre_deploy);
 }
 template <class Io>
 void fields(Io& io, Vote& v) {
@@ -224,7 +287,15 @@ void fields(Io& io, Attend& v) {
 template <class Io>
 void fields(Io& io, SetGate& v) {
   io(v.request, v.actor, v.reason, v.mode, v.open, v.confirm_gone, v.forget, v.exempt, v.exempt_for);
-  if (io.version >= 7) io(v.confirm_unreported);
+  if (io.version >= 7) io(v.confirm_unreported, v.close, v.pause, v.expire_after, v.compatible, v.compatible_scope);
+}
+template <class Io>
+void fields(Io& io, RegisterRelease& v) {
+  io(v.release, v.manifest);
+}
+template <class Io>
+void fields(Io& io, RejectedReport& v) {
+  io(v.party);
 }
 template <class Io>
 void fields(Io& io, Renew& v) {
@@ -265,6 +336,7 @@ template <class Io>
 void fields(Io& io, SetTarget& v) {
   io(v.request, v.actor, v.reason, v.change_pin, v.pin, v.excuse, v.excuse_for, v.rebind);
   if (io.version >= 4) io(v.known_only);
+  if (io.version >= 7) io(v.archive);
 }
 template <class Io>
 void fields(Io&, Tick&) {}
@@ -291,6 +363,7 @@ constexpr Finding::Kind last_of(Finding::Kind) { return Finding::Kind::kUnknown;
 constexpr EventKind last_of(EventKind) { return EventKind::kReleaseHeard; }
 constexpr Activity::Kind last_of(Activity::Kind) { return Activity::Kind::kReconnecting; }
 constexpr GateMode last_of(GateMode) { return GateMode::kOff; }
+constexpr CompatibleScope last_of(CompatibleScope) { return CompatibleScope::kNone; }
 
 template <class T, template <class...> class Template>
 inline constexpr bool kIs = false;

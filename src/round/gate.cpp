@@ -2,38 +2,140 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
 
-#include "round/election.h"
 #include "round/planted.h"
-#include "round/view.h"
+#include "round/support.h"
 
 namespace syzygy::round {
 namespace {
 
-// Those whose word the plan goes by: each party's own that counts.
-std::vector<const Member*> speakers(const Record& record, const Round& round) {
-  std::vector<const Member*> members;
-  for (const PartyName& party : counted(record, round)) {
-    if (const Member* member = counting_member(round, party)) members.push_back(member);
-  }
-  return members;
+bool matches(const std::string& pattern, const ReleaseName& release) {
+  if (!pattern.ends_with('*')) return pattern == release.value;
+  return !release.empty() && release.value.starts_with(std::string_view(pattern).substr(0, pattern.size() - 1));
 }
 
-// Since when nothing of another release runs; where none ever did, since the last party came.
-Instant quiet_since(const Record& record, const GateView& view, const std::vector<const Member*>& members) {
-  Instant since;
-  for (const auto& [release, when] : record.gate.gone) {
-    if (!view.tolerates.contains(release)) since = std::max(since, when);
-  }
-  if (since != Instant{}) return since;
-  for (const Member* member : members) {
-    since = std::max(since, member->voted_since != Instant{} ? member->voted_since : member->joined_at);
-  }
-  return since;
+bool is_declared_compatible(const ReleaseGate& gate, const ReleaseName& release, const Step& step) {
+  return std::ranges::any_of(gate.compatible, [&](const auto& entry) {
+    return matches(entry.first, release) && (entry.second.all_steps || entry.second.steps.contains(tag_of(step)));
+  });
 }
+
+// Evaluates the steps of one round. The instances are grouped once, so a step costs time per release, not per instance.
+class Evaluator {
+ public:
+  Evaluator(const Record& record, const Round& round, Instant now)
+      : record_(record),
+        gate_(record.gate),
+        round_(round),
+        now_(now),
+        support_(record, round),
+        named_(named_releases(record, round)) {
+    for (const auto& [instance, presence] : gate_.presences.all()) {
+      const bool overridden =
+          gate_.opened && (gate_.opened->instances.contains(instance) || PLANTED(override_is_broad));
+      Running& sum = groups_[{presence.party, presence.release, release_of(record, presence), overridden}];
+      (presence.silent ? sum.silent : sum.live) += 1;
+    }
+  }
+
+  [[nodiscard]] GateView view(std::size_t index) const {
+    const Step& step = round_.plan.steps[index];
+    const std::vector<Support::Backer> backers = support_.of(index);
+    GateView view;
+    view.step = index;
+    view.overridden = gate_.opened && gate_.opened->waiver.steps.contains(tag_of(step));
+    view.paused = gate_.paused.has_value() && !PLANTED(pause_ignored);
+    for (const ReleaseName& release : named_) {
+      if (!breaks(step, release)) view.tolerates.insert(release);
+    }
+    add_instances(step, view);
+    add_parties(backers, view);
+    const Instant last_user_ended = last_end(step);
+    view.sees_old_code = view.sees_old_code || last_user_ended != Instant{};
+    const bool confirmed = gate_.unreported && gate_.unreported->steps.contains(tag_of(step));
+    const bool unattended = std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
+    view.unconfirmed =
+        unattended && !view.sees_old_code && !confirmed && !view.overridden && !PLANTED(unattended_passes);
+    view.unheard = gate_.unsure_until > now_ && !view.overridden;
+
+    Duration hold{0};
+    for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
+    if (hold.count() > 0 && !PLANTED(hold_ignored)) {
+      const bool by_presence = gate_.mode == GateMode::kEnforce && last_user_ended != Instant{};
+      Instant from = by_presence ? last_user_ended : support_.decided_at(index);
+      if (gate_.mode == GateMode::kEnforce) from = std::max(from, gate_.rejections_ended);
+      if (confirmed) from = std::max(from, gate_.unreported->at);
+      const bool waived = view.overridden && from <= gate_.opened->waiver.at;
+      if (from + hold > now_ && !waived) view.hold_ends = from + hold;
+    }
+    view.opens_at = view.hold_ends;
+    if (view.unheard) view.opens_at = std::max(view.hold_ends.value_or(Instant{}), gate_.unsure_until);
+    view.shut = gate_.mode == GateMode::kEnforce ? !view.clear() : view.paused || view.hold_ends.has_value();
+    if (PLANTED(gate_ignored)) view.shut = false;
+    return view;
+  }
+
+ private:
+  [[nodiscard]] bool breaks(const Step& step, const ReleaseName& release) const {
+    return round::breaks(record_, round_.plan, step, named_, release);
+  }
+
+  void add_instances(const Step& step, GateView& view) const {
+    for (const auto& [key, sum] : groups_) {
+      const auto& [party, name, release, overridden] = key;
+      if (!breaks(step, release) || (sum.live == 0 && PLANTED(silence_opens_gate))) continue;
+      view.sees_old_code = true;
+      if (overridden && view.overridden) continue;
+      if (view.holds.empty() || view.holds.back().party != party || view.holds.back().release != name) {
+        view.holds.push_back({party, name});
+      }
+      view.holds.back().live += sum.live;
+      view.holds.back().silent += sum.silent;
+    }
+  }
+
+  void add_parties(std::span<const Support::Backer> backers, GateView& view) const {
+    const auto must_report = [&](const PartyName& party) {
+      return !gate_.exempt.contains(party) && !(view.overridden && gate_.opened->parties.contains(party));
+    };
+    for (const Support::Backer& backer : backers) {
+      const PartyName& party = backer.member->party;
+      const bool blind = !gate_.reporters.empty() && !gate_.reporters.contains(party) && !PLANTED(blind_is_clear);
+      if (blind && !backer.member->release.empty() && must_report(party)) view.blind.push_back(party);
+    }
+    for (const auto& [party, rejection] : gate_.rejected) {
+      if (must_report(party) && !PLANTED(rejections_ignored)) view.rejected.push_back(party);
+    }
+  }
+
+  // When the last instance that the step would break ended; 0 if none has.
+  [[nodiscard]] Instant last_end(const Step& step) const {
+    Instant last;
+    for (const auto& [release, when] : gate_.gone) {
+      if (when > last && (breaks(step, release) || PLANTED(any_release_restarts_hold))) last = when;
+    }
+    return last;
+  }
+
+  const Record& record_;
+  const ReleaseGate& gate_;
+  const Round& round_;
+  const Instant now_;
+  const Support support_;
+  const std::set<ReleaseName> named_;
+  // By party, reported name, release_of() and whether the override names the instance.
+  std::map<std::tuple<PartyName, ReleaseName, ReleaseName, bool>, Running> groups_;
+};
 
 std::string instances(std::uint32_t count) { return count == 1 ? "1 instance" : std::to_string(count) + " instances"; }
+
+// True if the waiver has no step left.
+bool use_up(Waiver& waiver, std::span<const Step> applied) {
+  for (const Step& step : applied) waiver.steps.erase(tag_of(step));
+  return waiver.steps.empty() && !waiver.all_steps;
+}
 
 }  // namespace
 
@@ -53,73 +155,128 @@ std::vector<Running> running(const ReleaseGate& gate) {
   return all;
 }
 
-bool is_gated(const Plan& plan) {
-  if (plan.opaque) return plan.stage != PlanStage::kPreDeploy;
-  return std::ranges::any_of(plan.steps, [](const Step& step) { return step.stage != Stage::kPreDeploy; });
+bool is_gated(const Plan& plan, const Step& step) {
+  return plan.opaque ? plan.stage != PlanStage::kPreDeploy : step.stage != Stage::kPreDeploy;
 }
 
-bool has_seen_other_release(const ReleaseGate& gate, const std::set<ReleaseName>& releases) {
-  return std::ranges::any_of(gate.gone, [&](const auto& entry) { return !releases.contains(entry.first); }) ||
-         std::ranges::any_of(gate.presences.all(),
-                             [&](const auto& entry) { return !releases.contains(entry.second.release); });
+bool is_gated(const Plan& plan) {
+  return std::ranges::any_of(plan.steps, [&](const Step& step) { return is_gated(plan, step); });
+}
+
+bool is_forward(const Plan& plan) {
+  return std::ranges::none_of(plan.steps, [](const Step& step) { return step.direction == Direction::kDown; });
+}
+
+std::size_t gated_prefix(const Plan& plan, std::size_t length) {
+  const auto gated = [&](const Step& step) { return is_gated(plan, step); };
+  return length == plan.steps.size() || std::ranges::any_of(std::span(plan.steps).first(length), gated) ? length : 0;
+}
+
+ReleaseName release_of(const Record& record, const Presence& presence) {
+  const Release* known = record.catalog->find(presence.release);
+  return known != nullptr && presence.since < known->redefined_at ? ReleaseName{} : presence.release;
+}
+
+bool breaks(const Record& record, const Plan& plan, const Step& step, const std::set<ReleaseName>& named,
+            const ReleaseName& release) {
+  if (is_declared_compatible(record.gate, release, step)) return false;
+  const Catalog& catalog = *record.catalog;
+  const Release* known = plan.opaque ? nullptr : catalog.find(release);
+  const bool vouched = named.contains(release);
+  if (known == nullptr) return !vouched && !PLANTED(unknown_release_passes);
+  if (step.direction == Direction::kDown) {
+    if (PLANTED(revert_trusts_name) && vouched) return false;
+    return catalog.contains_applied(known->steps, step.id) || (!known->exact && !vouched);
+  }
+  return !catalog.contains(known->steps, key_of(step)) && (known->exact || !vouched);
+}
+
+const Step* breaking_step(const Record& record, const Round& elected, const ReleaseName& release) {
+  if (elected.tolerates.empty()) return nullptr;
+  const auto found = std::ranges::find_if(elected.plan.steps, [&](const Step& step) {
+    return is_gated(elected.plan, step) && breaks(record, elected.plan, step, elected.tolerates, release);
+  });
+  return found == elected.plan.steps.end() ? nullptr : &*found;
+}
+
+std::set<ReleaseName> named_releases(const Record& record, const Round& round) {
+  if (round.elected_at) return round.tolerates;
+  std::set<ReleaseName> names;
+  for (const Support::Backer& backer : Support(record, round).of(round.plan.steps.size() - 1)) {
+    if (!backer.member->release.empty()) names.insert(backer.member->release);
+  }
+  return names;
 }
 
 GateView look_at_gate(const Record& record, const Round& round, Instant now) {
-  GateView view;
-  const std::vector<const Member*> members = speakers(record, round);
-  for (const Member* member : members) {
-    if (!member->release.empty()) view.tolerates.insert(member->release);
+  GateView shown;
+  if (!is_gated(round.plan)) return shown;
+  const Evaluator evaluator(record, round, now);
+  for (std::size_t index = 0; index < round.plan.steps.size(); ++index) {
+    if (!is_gated(round.plan, round.plan.steps[index])) continue;
+    GateView view = evaluator.view(index);
+    if (view.shut) return view;
+    if (shown.clear()) shown = std::move(view);
   }
-  if (round.elected_at) view.tolerates = round.tolerates;
-  for (Running& one : running(record.gate)) {
-    const bool counts = one.live > 0 || !PLANTED(silence_opens_gate);
-    if (counts && !view.tolerates.contains(one.release)) view.holds.push_back(std::move(one));
-  }
-  if (!record.gate.reporters.empty() && !PLANTED(blind_is_clear)) {
-    for (const Member* member : members) {
-      if (!member->release.empty() && !record.gate.reporters.contains(member->party) &&
-          !record.gate.exempt.contains(member->party)) {
-        view.blind.push_back(member->party);
-      }
-    }
-  }
-  view.unconfirmed = std::ranges::any_of(members, &Member::unattended) && round.unreported_gone == Instant{} &&
-                     !has_seen_other_release(record.gate, view.tolerates) && !PLANTED(unattended_passes);
-  Duration hold{0};
-  for (const Member* member : members) hold = std::max(hold, member->hold);
-  Instant opens = record.gate.unsure_until;
-  if (hold.count() > 0 && !PLANTED(hold_ignored)) {
-    opens = std::max(opens, std::max(quiet_since(record, view, members), round.unreported_gone) + hold);
-  }
-  if (opens > now) view.opens_at = opens;
-  view.unheard = record.gate.unsure_until > now;
-  return view;
+  return shown;
 }
 
 bool gate_is_shut(const Record& record, const Round& round, Instant now) {
-  if (!is_gated(round.plan) || record.gate.mode != GateMode::kEnforce || !round.gate_opened.empty()) return false;
-  return !PLANTED(gate_ignored) && !look_at_gate(record, round, now).clear();
+  return look_at_gate(record, round, now).shut;
+}
+
+std::size_t ready_steps(const Record& record, const Round& round, Instant now) {
+  const std::size_t voted = voted_steps(record, round);
+  if (voted == 0) return 0;
+  const GateView view = look_at_gate(record, round, now);
+  if (!view.shut) return voted;
+  return takes_ballots(round.plan) ? gated_prefix(round.plan, std::min(voted, view.step)) : 0;
 }
 
 std::string why_not_clear(const GateView& view) {
+  constexpr std::size_t kNamedMax = 4;
   std::string text;
   const auto add = [&](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
-  std::size_t named = 0;
-  for (const Running& one : view.holds) {
-    if (++named > 4) break;
-    const std::string what = one.release.value + " in " + one.party.value;
-    if (one.live > 0) add(instances(one.live) + " of " + what + (one.live == 1 ? " runs" : " run"));
-    if (one.silent > 0) add(instances(one.silent) + " of " + what + " fell silent, and may still run");
+  const auto first = [&](const auto& list) { return std::span(list).first(std::min(list.size(), kNamedMax)); };
+  if (view.paused) add("post-deploy migrations are paused");
+  for (const Running& one : first(view.holds)) {
+    const std::string what = " of " + one.release.value + " in " + one.party.value;
+    if (one.live > 0) add(instances(one.live) + what + (one.live == 1 ? " is" : " are") + " running");
+    if (one.silent > 0) add(instances(one.silent) + what + " stopped reporting and may still be running");
   }
-  if (view.holds.size() > 4) add("so it is with " + std::to_string(view.holds.size() - 4) + " more");
-  for (const PartyName& party : view.blind) {
-    if (++named > 8) break;
-    add("no instance of " + party.value + " ever reported which release it runs");
-  }
-  if (text.empty() && view.unheard) add("the daemon's store began anew, and the instances have still to report");
+  if (view.holds.size() > kNamedMax) add("and " + std::to_string(view.holds.size() - kNamedMax) + " more");
+  for (const PartyName& party : first(view.rejected))
+    add("sidecar reports from " + party.value + " are being rejected");
+  for (const PartyName& party : first(view.blind)) add("no instance in " + party.value + " has ever reported");
+  if (text.empty() && view.unheard) add("the daemon's store is new, and the instances have not had time to report");
   if (view.unconfirmed) add("no earlier release has reported, so old code may be running without a sidecar");
-  if (text.empty() && view.opens_at) add("the hold is not over");
+  if (text.empty() && view.hold_ends) add("the hold has not ended");
   return text;
+}
+
+std::string tag_of(const StepKey& up) { return "+" + up.id.value + "\n" + up.checksum; }
+
+StepId step_of_tag(const std::string& tag) { return StepId{tag.empty() ? "" : tag.substr(1, tag.find('\n') - 1)}; }
+
+std::string tag_of(const Step& step) {
+  std::string tag = tag_of(key_of(step));
+  if (step.direction == Direction::kDown) tag.front() = '-';
+  return tag;
+}
+
+void end_waivers(ReleaseGate& gate, std::span<const Step> applied) {
+  if (gate.opened && use_up(gate.opened->waiver, applied)) gate.opened.reset();
+  if (gate.unreported && use_up(*gate.unreported, applied)) gate.unreported.reset();
+  for (auto entry = gate.compatible.begin(); entry != gate.compatible.end();) {
+    entry = use_up(entry->second, applied) ? gate.compatible.erase(entry) : std::next(entry);
+  }
+}
+
+void retire_release_name(ReleaseGate& gate, const ReleaseName& name) {
+  const auto ended = gate.gone.extract(name);
+  if (ended.empty()) return;
+  Instant& unknown = gate.gone[ReleaseName{}];
+  unknown = std::max(unknown, ended.mapped());
 }
 
 std::string_view to_string(GateMode mode) {

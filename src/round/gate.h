@@ -1,12 +1,14 @@
-// gate.h - the release gate: whether old code may still run that a round's steps would break. Pure.
+// gate.h - the release gate: whether code may still be running that a step would break. Pure.
 //
-// A round is gated unless all its steps are pre-deploy. It tolerates the releases that its counted parties named; what
-// else runs, or fell silent and is not known to have ended, keeps the gate shut.
+// Each step that is not pre-deploy is gated. An instance closes the gate for a step if its release lacks the step or,
+// for a down migration, contains it. PROTOCOL.md has the rules.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -26,28 +28,71 @@ struct Running {
 std::vector<Running> running(const ReleaseGate& gate);
 
 bool is_gated(const Plan& plan);
+bool is_gated(const Plan& plan, const Step& step);
+bool is_forward(const Plan& plan);  // it reverts nothing
+// `length` if that many steps from the start are the whole plan or include a gated step, otherwise 0.
+std::size_t gated_prefix(const Plan& plan, std::size_t length);
 
-// Whether an instance of any release but these has reported. If none has, old code may be running without a sidecar.
-bool has_seen_other_release(const ReleaseGate& gate, const std::set<ReleaseName>& releases);
+// The instance's release; empty if the instance is older than the set that its release name now has.
+ReleaseName release_of(const Record& record, const Presence& presence);
 
-// What the gate says of `round` now, whatever its mode.
+// Whether `step` of `plan` may break an instance of `release`. `named` are the releases that the plan's parties named;
+// it decides only where the release's set is not known.
+bool breaks(const Record& record, const Plan& plan, const Step& step, const std::set<ReleaseName>& named,
+            const ReleaseName& release);
+// The first such step of a round that was elected; nullptr if there is none, or if its parties named no release.
+const Step* breaking_step(const Record& record, const Round& elected, const ReleaseName& release);
+
+// The releases that the counted parties name. Frozen at the election.
+std::set<ReleaseName> named_releases(const Record& record, const Round& round);
+
+// What the gate says of one step.
 struct GateView {
+  std::size_t step = 0;  // its index in the plan
   std::set<ReleaseName> tolerates;
-  std::vector<Running> holds;       // what runs of other releases
-  std::vector<PartyName> blind;     // parties that name a release, and of which no instance ever reported
-  std::optional<Instant> opens_at;  // of a hold, if nothing comes back before
-  bool unheard = false;             // the store began anew, and the instances are still being heard
-  bool unconfirmed = false;  // a party is unattended, no other release ever reported, and no operator has checked
+  std::vector<Running> holds;       // the instances that it would break
+  std::vector<PartyName> blind;     // parties that name a release, but of which no instance has ever reported
+  std::vector<PartyName> rejected;  // parties whose reports the daemon is refusing
+  std::optional<Instant> hold_ends;
+  std::optional<Instant> opens_at;  // the end of the hold or of `unheard`, whichever is later
+  bool unheard = false;             // the store is new, and the instances have not had time to report
+  bool unconfirmed = false;         // a party is unattended, `sees_old_code` is false, and no operator has checked
+  bool sees_old_code = false;       // an instance that the step would break has reported at some time
+  bool paused = false;
+  bool overridden = false;  // an operator's override covers the step
+  bool shut = false;        // by the gate's mode
 
-  [[nodiscard]] bool clear() const { return holds.empty() && blind.empty() && !opens_at && !unconfirmed; }
+  // Whether nothing would hold the step in the mode `enforce`.
+  [[nodiscard]] bool clear() const { return !needs_action() && !opens_at && !paused; }
+  // Whether something that time alone does not remove would hold it.
+  [[nodiscard]] bool needs_action() const {
+    return !holds.empty() || !blind.empty() || !rejected.empty() || unconfirmed;
+  }
+  // Whether the step only waits for the end of its hold.
+  [[nodiscard]] bool on_hold(GateMode mode) const {
+    return hold_ends && !paused && (mode != GateMode::kEnforce || !needs_action());
+  }
 };
+// Of the first step that is shut; failing that, of the first that is not clear, or else of the last gated step.
 GateView look_at_gate(const Record& record, const Round& round, Instant now);
 
-// Whether a round that gathers must wait for it: by its mode, and unless an operator let it pass.
+// Whether the gate holds any step of a gathering round.
 bool gate_is_shut(const Record& record, const Round& round, Instant now);
 
-// Why it is not clear, in words without times of day; empty: it is.
+// The length of the longest prefix that has its quorum and passes the gate, as gated_prefix() limits it.
+std::size_t ready_steps(const Record& record, const Round& round, Instant now);
+
+// Why the gate is not clear, without times of day; empty if it is.
 std::string why_not_clear(const GateView& view);
+
+// How a waiver names a step.
+std::string tag_of(const Step& step);
+std::string tag_of(const StepKey& up);
+StepId step_of_tag(const std::string& tag);
+// Removes steps that were applied from every waiver, and ends the waivers that have none left.
+void end_waivers(ReleaseGate& gate, std::span<const Step> applied);
+// The name has another set from now on: its past instances were of an unknown release.
+void retire_release_name(ReleaseGate& gate, const ReleaseName& name);
 
 std::string_view to_string(GateMode mode);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "round/gate.h"
 #include "round/history.h"
 #include "round/transitions.h"
 
@@ -32,18 +33,25 @@ std::string quorum_was_there(const Record& record, const Round& round) {
   return {};
 }
 
-// 17: nothing runs, or may still run, that the plan does not tolerate.
+// 17: no instance that a step would break is running or silent, unless an override names it.
 std::string gate_was_clear(const Record& record, const Round& round) {
-  const bool gated = std::ranges::any_of(round.plan.steps, [&](const Step& step) {
-    return round.plan.opaque ? round.plan.stage != PlanStage::kPreDeploy : step.stage != Stage::kPreDeploy;
-  });
-  if (!gated || record.gate.mode != GateMode::kEnforce || !round.gate_opened.empty()) return {};
+  if (!is_gated(round.plan)) return {};
+  if (record.gate.paused) return "17: elected while post-deploy migrations are paused";
+  if (record.gate.mode != GateMode::kEnforce) return {};
   std::set<ReleaseName> named;
   for (const Member& member : round.members) {
     if (member.standing == Standing::kLive && !record.excuses.contains(member.party)) named.insert(member.release);
   }
+  named.erase(ReleaseName{});
+  const std::optional<Override>& opened = record.gate.opened;
+  std::set<std::pair<ReleaseName, bool>> checked;
   for (const auto& [instance, presence] : record.gate.presences.all()) {
-    if (!named.contains(presence.release)) {
+    const ReleaseName release = release_of(record, presence);
+    const bool overridden = opened && opened->instances.contains(instance);
+    if (!checked.emplace(release, overridden).second) continue;
+    for (const Step& step : round.plan.steps) {
+      if (!is_gated(round.plan, step) || (overridden && opened->waiver.steps.contains(tag_of(step)))) continue;
+      if (!breaks(record, round.plan, step, named, release)) continue;
       return "17: elected while an instance of " + presence.release.value + " may run in " + presence.party.value;
     }
   }

@@ -10,6 +10,7 @@
 #include "round/past.h"
 #include "round/planted.h"
 #include "round/rules.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -48,10 +49,7 @@ bool answers(const Record& record, const Round& round, const Join& join) {
   if (join.again || (join.checked && looked_since(record, round, join))) return false;
   if (!join.snapshot || PLANTED(success_answers_always))
     return true;  // it cannot have looked after, since it did not look
-  if (round.outcome->in_target) {
-    return !join.snapshot->last_outcome || join.snapshot->last_outcome->token < round.outcome->token;
-  }
-  return join.snapshot->token < round.outcome->token;
+  return precedes(*join.snapshot, *round.outcome);
 }
 
 // The quorum that a newcomer asks for must be the round's, unless a pin decides.
@@ -90,7 +88,7 @@ std::optional<Reply> nameless(const Record& record, const Join& join) {
                  {{"field", "release"}});
 }
 
-Member make_member(Draft& draft, const Join& join, std::size_t has_from) {
+Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
   Member member;
   member.party = join.party;
   member.incarnation = join.request.incarnation;
@@ -100,8 +98,6 @@ Member make_member(Draft& draft, const Join& join, std::size_t has_from) {
   member.may_apply = join.may_apply;
   member.fail_on_divergence = join.fail_on_divergence;
   member.has_from = has_from;
-  draft.record.order += 1;
-  member.order = draft.record.order;
   if (join.snapshot) member.seen_token = join.snapshot->token;
   member.joined_at = draft.now;
   member.lease_ttl = std::min(join.lease.count() > 0 ? join.lease : draft.settings.lease, draft.settings.lease_max);
@@ -109,6 +105,7 @@ Member make_member(Draft& draft, const Join& join, std::size_t has_from) {
   member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
   member.hold = join.hold;
   member.unattended = join.unattended;
+  member.accepts_prefix = join.accepts_prefix && join.plan && takes_ballots(*join.plan);
   if (join.vote_for.count() > 0) member.vote_until = draft.now + join.vote_for;
   return member;
 }
@@ -142,19 +139,28 @@ std::string replaced_notice(const Round& round, const Join& join) {
          "); the newer one counts";
 }
 
-// Instances report from the release on that brings `syzygy sidecar`: of the one before it the gate sees nothing.
-std::string unseen_notice(const Record& record, const Round& round, const Join& join) {
-  const ReleaseGate& gate = record.gate;
+// The release before the first one with sidecars is invisible to the gate.
+std::string unseen_notice(const Draft& draft, const Round& round, const Join& join) {
+  const ReleaseGate& gate = draft.record.gate;
   const bool first_deployment = join.snapshot && join.snapshot->standing_all && join.snapshot->standing.empty();
   if (join.release.empty() || first_deployment || gate.mode != GateMode::kEnforce ||
-      gate.unsure_until != Instant{} ||                         // they are still being heard
-      join.unattended || round.unreported_gone != Instant{} ||  // the gate holds, or an operator has checked
+      gate.unsure_until != Instant{} ||      // the instances have not had time to report
+      join.unattended || gate.unreported ||  // the gate holds, or an operator has checked
       round.state != State::kGathering || !is_gated(round.plan) || PLANTED(blindness_untold) ||
-      has_seen_other_release(gate, {join.release})) {
+      look_at_gate(draft.record, round, draft.now).sees_old_code) {
     return {};
   }
-  return "the release gate sees no old code here, since no instance of another release ever reported: look yourself "
-         "that none runs (kubectl rollout status), and start instances with syzygy sidecar";
+  return "the release gate sees no old code, because no instance of an older release has ever reported: check that "
+         "none is running, and start instances with syzygy sidecar";
+}
+
+std::string excuse_notice(const Record& record, const Round& round) {
+  const Quorum& asked = record.pin ? record.pin->quorum : round.asked;
+  if (round.state != State::kGathering || round.effective.parties >= asked.parties) return {};
+  std::string names;
+  for (const auto& [party, excuse] : record.excuses) names += (names.empty() ? "" : ", ") + party.value;
+  return "the quorum is " + std::to_string(round.effective.parties) + " instead of " + std::to_string(asked.parties) +
+         " (excused: " + names + ")";
 }
 
 std::string and_also(std::string a, const std::string& b) {
@@ -186,7 +192,6 @@ std::optional<Reply> full(const Draft& draft, const Plan* opens) {
 
 Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) {
   Record& record = draft.record;
-  const std::string unseen = unseen_notice(record, round, join);
   const std::string notice = and_also(pin_notice(record, join), replaced_notice(round, join));
   for (Member& member : round.members) {
     if (member.incarnation != join.request.incarnation || member.standing == Standing::kLeft) continue;
@@ -209,7 +214,6 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
     if (join.vote_for.count() > 0) {
       member.vote_until = draft.now + join.vote_for;
       if (member.voted_since == Instant{}) member.voted_since = draft.now;
-      return stay_or_go(draft, round, member);
     }
     return waits(round, member, notice);
   }
@@ -232,6 +236,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
   const Member* before = counting_member(round, join.party);
   const bool replaces = before != nullptr && !before->absent;
   Member member = make_member(draft, join, has_from);
+  member.order = ++record.order;
   if (join.vote_for.count() > 0) member.voted_since = end_other_votes(draft, round, member);
   round.members.push_back(member);
   draft.note(EventKind::kPartyJoined, &round, member).text = join.host;
@@ -239,12 +244,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
   if (round.state == State::kGathering && !complete_before && quorum_complete(record, round)) {
     round.completed_by = member.incarnation;
   }
-  if (join.vote_for.count() > 0) {
-    Reply reply = stay_or_go(draft, round, round.members.back());
-    reply.notice = and_also(notice, unseen);
-    return reply;
-  }
-  return waits(round, member, and_also(notice, unseen));
+  return waits(round, member, notice);
 }
 
 // An incarnation gathers in one round at a time: joining with another plan takes it out of the one before.
@@ -332,6 +332,7 @@ Reply visit(Draft& draft, const Join& join) {
   if (held != nullptr && held->state == State::kRecovering && held->last_run && !PLANTED(visit_never_settles) &&
       join.may_apply && join.snapshot && record.guests.size() < draft.settings.parties_max) {
     record.guests.push_back(make_member(draft, join, held->plan.steps.size()));
+    record.guests.back().order = ++record.order;
     Reply reply = told(Verdict::kSettle, *held);
     reply.lease_until = record.guests.back().lease_until;
     return reply;
@@ -346,56 +347,19 @@ Reply visit(Draft& draft, const Join& join) {
   return reply;
 }
 
-}  // namespace
-
-Quorum effective_quorum(const Record& record, const Quorum& asked) {
-  Quorum effective = record.pin && !PLANTED(pin_ignored) ? record.pin->quorum : asked;
-  if (!effective.roster.empty()) {
-    for (const auto& [party, excuse] : record.excuses) effective.roster.erase(party);
-    effective.parties = static_cast<std::uint32_t>(effective.roster.size());
-    return effective;
-  }
-  if (effective.parties == 0) return effective;
-  const auto excused = static_cast<std::uint32_t>(record.excuses.size());
-  effective.parties = effective.parties > excused ? effective.parties - excused : (PLANTED(excuse_below_one) ? 0 : 1);
-  return effective;
+// Votes that ask for different quorums gather in separate rounds, and count for each other through their ballots.
+bool votes_apart(const Record& record, const Round& round, const Join& join) {
+  const auto is_vote = [](const Member& member) {
+    return member.standing != Standing::kLive || member.vote_until != Instant{};
+  };
+  return join.vote_for.count() > 0 && join.quorum && takes_ballots(round.plan) && disagrees(record, round, join) &&
+         std::ranges::all_of(round.members, is_vote) && !PLANTED(quorum_cannot_change);
 }
 
-void supersede_requorumed(Draft& draft, const std::string& why) {
-  for (Round& round : draft.record.rounds) {
-    if (!PLANTED(pin_keeps_gatherings) && round.state == State::kGathering &&
-        effective_quorum(draft.record, round.asked) != round.effective) {
-      draft.end(round, State::kSuperseded, why + "; join again");
-    }
-  }
-}
-
-Reply on_join(Draft& draft, const Join& join) {
+// Finds the round that a join with a plan belongs to, or the outcome that answers it.
+Reply route(Draft& draft, const Join& join) {
   Record& record = draft.record;
-  if (join.snapshot && join.snapshot->token >= kTokenMax && !PLANTED(token_believed)) {
-    return refused(ErrorCode::kInvalidArgument, "TOKEN_IMPLAUSIBLE",
-                   "the target's fence row holds the token " + std::to_string(join.snapshot->token.value) +
-                       ", which no run can have claimed; look at the row before anything else is applied");
-  }
-  if (auto refusal = check_binding(draft, join)) return *refusal;
-  if (join.snapshot && !PLANTED(resync_token_low)) draft.raise_token(join.snapshot->token, nullptr);
-  if (join.snapshot) learn_history(record, *join.snapshot, join.checked);
-
-  // Whoever looked after the lost run's commit knows how it ended.
   Round* held = draft.holder();
-  if (held != nullptr && held->state == State::kRecovering && join.snapshot && join.snapshot->last_outcome &&
-      join.snapshot->last_outcome->round == held->id) {
-    Outcome outcome;
-    outcome.message = "found in the target by " + join.party.value;
-    outcome.applier = held->last_run ? held->last_run->party : PartyName{};
-    outcome.token = join.snapshot->last_outcome->token;
-    outcome.in_target = true;
-    outcome.steps_done = static_cast<std::uint32_t>(held->plan.steps.size());
-    draft.conclude(*held, join.snapshot->last_outcome->state, std::move(outcome));
-    held = nullptr;
-  }
-  if (!join.plan) return visit(draft, join);
-
   PlanHash hash = plan_hash(*join.plan);
   if (join.plan->opaque && !join.checked && !join.again) {
     const auto remembered = record.opaque_applied.find(join.plan->stage);
@@ -433,12 +397,104 @@ Reply on_join(Draft& draft, const Join& join) {
   }
   if (auto refusal = nameless(record, join)) return *refusal;
   for (Round& round : record.rounds) {
-    if (round.state != State::kGathering || round.hash != hash) continue;
+    if (round.state != State::kGathering || round.hash != hash || votes_apart(record, round, join)) continue;
     if (auto refusal = disagrees(record, round, join)) return *refusal;
     return move_in(draft, round, join, 0);
   }
   Reply reply = open(draft, join, std::move(hash));
   if (reply.verdict != Verdict::kRefused) learn_step_names(record, join.step_names);
+  return reply;
+}
+
+// Learns what the joiner's release ships. Returns the steps that its vote is for, if it votes.
+StepSet learn_set(Draft& draft, const Join& join) {
+  // A revert names the release to return to, but runs from the directory of a later one.
+  if (join.plan && (join.plan->opaque || !is_forward(*join.plan))) return {};
+  const bool pre_deploy = join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
+  const bool votes = join.vote_for.count() > 0 && !pre_deploy && (join.manifest || (join.plan && is_gated(*join.plan)));
+  if (!votes && join.release.empty()) return {};
+  if (!join.manifest && !join.plan) return {};
+  StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
+                                join.manifest.has_value());
+  return votes ? steps : StepSet{};
+}
+
+}  // namespace
+
+Quorum effective_quorum(const Record& record, const Quorum& asked) {
+  Quorum effective = record.pin && !PLANTED(pin_ignored) ? record.pin->quorum : asked;
+  if (!effective.roster.empty()) {
+    for (const auto& [party, excuse] : record.excuses) effective.roster.erase(party);
+    effective.parties = static_cast<std::uint32_t>(effective.roster.size());
+    return effective;
+  }
+  if (effective.parties == 0 || record.excuses.empty()) return effective;
+  // The pipelines may already have dropped an excused party from N, unless its own last vote asked for no more than N.
+  std::int64_t included = 0;
+  std::int64_t other_voters = 0;
+  for (const auto& [party, ballot] : record.ballots) {
+    if (!record.excuses.contains(party)) {
+      ++other_voters;
+    } else if (ballot.asked.parties <= effective.parties) {
+      ++included;
+    }
+  }
+  const std::int64_t parties = effective.parties;
+  const std::int64_t least = PLANTED(excuse_counts_twice) ? 0 : std::min(parties - included, other_voters);
+  effective.parties = static_cast<std::uint32_t>(
+      std::max<std::int64_t>({parties - std::ssize(record.excuses), least, PLANTED(excuse_below_one) ? 0 : 1}));
+  return effective;
+}
+
+void supersede_requorumed(Draft& draft, const std::string& why) {
+  for (Round& round : draft.record.rounds) {
+    if (!PLANTED(pin_keeps_gatherings) && round.state == State::kGathering &&
+        effective_quorum(draft.record, round.asked) != round.effective) {
+      draft.end(round, State::kSuperseded, why + "; join again");
+    }
+  }
+}
+
+Reply on_join(Draft& draft, const Join& join) {
+  Record& record = draft.record;
+  if (join.snapshot && join.snapshot->token >= kTokenMax && !PLANTED(token_believed)) {
+    return refused(ErrorCode::kInvalidArgument, "TOKEN_IMPLAUSIBLE",
+                   "the target's fence row holds the token " + std::to_string(join.snapshot->token.value) +
+                       ", which no run can have claimed; look at the row before anything else is applied");
+  }
+  if (auto refusal = check_binding(draft, join)) return *refusal;
+  if (join.snapshot && !PLANTED(resync_token_low)) draft.raise_token(join.snapshot->token, nullptr);
+  if (join.snapshot) learn_history(record, *join.snapshot, join.checked);
+
+  // Whoever looked after the lost run's commit knows how it ended.
+  Round* held = draft.holder();
+  if (held != nullptr && held->state == State::kRecovering && join.snapshot && join.snapshot->last_outcome &&
+      join.snapshot->last_outcome->round == held->id) {
+    Outcome outcome;
+    outcome.message = "found in the target by " + join.party.value;
+    outcome.applier = held->last_run ? held->last_run->party : PartyName{};
+    outcome.token = join.snapshot->last_outcome->token;
+    outcome.in_target = true;
+    outcome.steps_done = static_cast<std::uint32_t>(held->plan.steps.size());
+    draft.conclude(*held, join.snapshot->last_outcome->state, std::move(outcome));
+  }
+  learn_applied(draft, join);
+  if (is_replaced(record, join)) {
+    if (!join.plan) return visit(draft, join);
+    Reply reply = done();
+    reply.notice = "a later vote of " + join.party.value + " has replaced this one";
+    return reply;
+  }
+  Reply reply = join.plan ? route(draft, join) : visit(draft, join);
+  if (reply.verdict == Verdict::kRefused) return reply;
+  record.archived = false;
+  const bool entered = reply.verdict == Verdict::kWait;
+  StepSet steps = learn_set(draft, join);
+  if (join.vote_for.count() > 0) record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
+  if (entered) {
+    const Round& round = *draft.find(*reply.round);
+    reply.notice = and_also(and_also(reply.notice, excuse_notice(record, round)), unseen_notice(draft, round, join));
+  }
   return reply;
 }
 

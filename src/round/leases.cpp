@@ -1,10 +1,12 @@
 // Time: leases, deadlines, grace after a restart, and when to look again.
 #include <algorithm>
+#include <utility>
 
 #include "round/gate.h"
 #include "round/past.h"
 #include "round/planted.h"
 #include "round/rules.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -97,16 +99,14 @@ void end_what_is_over(Draft& draft) {
     excuse = record.excuses.erase(excuse);
     excuse_ended = true;
   }
-  if (excuse_ended) supersede_requorumed(draft, "an excuse has ended, and with it the effective quorum changed");
-  std::erase_if(record.gate.exempt, [&](const auto& entry) {
-    if (entry.second.until > draft.now) return false;
-    Event& event = draft.note(EventKind::kGateSet);
-    event.party = entry.first;
-    event.text = entry.first.value + " has to report its instances again";
-    return true;
-  });
-  if (record.gate.unsure_until <= draft.now) record.gate.unsure_until = Instant{};
-  fall_silent(draft);
+  forget_old_ballots(draft);
+  // While there are excuses, the effective quorum also depends on the ballots.
+  if (excuse_ended || !record.excuses.empty()) {
+    supersede_requorumed(draft, excuse_ended ? "an excuse has ended, which changed the effective quorum"
+                                             : "a vote changed the effective quorum");
+  }
+  end_gate_settings(draft);
+  end_presences(draft);
 
   for (Round& round : record.rounds) {
     if (is_final(round.state)) continue;
@@ -188,6 +188,7 @@ Reply on_renew(Draft& draft, const Renew& renew) {
 void on_grace(Draft& draft, const Grace& grace) {
   if (draft.record.graced_boot == grace.boot) return;
   draft.record.graced_boot = grace.boot;
+  if (draft.record.gate.expire_after.count() > 0) draft.record.gate.expiry_from = draft.now;
   std::size_t extended = 0;
   const auto extend = [&](auto& holder) {
     // Once per lease: only a real renewal earns the next grace, so that a crash loop cannot keep the dead alive.
@@ -213,6 +214,20 @@ void on_grace(Draft& draft, const Grace& grace) {
     draft.note(EventKind::kGraceGiven).text = "after a restart; leases extended: " + std::to_string(extended);
 }
 
+void track_holds(Draft& draft) {
+  Record& record = draft.record;
+  for (Round& round : record.rounds) {
+    if (round.state != State::kGathering || !is_gated(round.plan)) continue;
+    Instant until;
+    if (const std::size_t voted = voted_steps(record, round); voted > 0) {
+      const GateView view = look_at_gate(record, round, draft.now);
+      if (view.step < voted && view.on_hold(record.gate.mode)) until = *view.hold_ends;
+    }
+    const Instant before = std::exchange(round.hold_until, until);
+    if (before != Instant{} && before <= draft.now) draft.note(EventKind::kGateSet, &round).text = "the hold has ended";
+  }
+}
+
 std::optional<Instant> next_wake(const Record& record, const Settings& settings) {
   std::optional<Instant> next;
   const auto at = [&](Instant when) {
@@ -225,6 +240,12 @@ std::optional<Instant> next_wake(const Record& record, const Settings& settings)
   for (const auto& [party, exemption] : record.gate.exempt) at(exemption.until);
   at_future(record.gate.unsure_until);
   if (record.gate.next_silence) at(*record.gate.next_silence);
+  if (const auto expiry = next_expiry(record.gate)) at(*expiry);
+  if (record.gate.opened) at(record.gate.opened->until);
+  for (const auto& [party, rejection] : record.gate.rejected) at(rejection.until);
+  for (const auto& [party, ballot] : record.ballots) {
+    at(ballot.is_current(record.now) ? ballot.voter.vote_until : forget_at(ballot));
+  }
   if (record.resync) at(record.resync->until);
   if (std::ranges::any_of(record.rounds, [](const Round& r) { return !is_final(r.state); })) {
     at_future(settings.quiet_until);
@@ -244,9 +265,7 @@ std::optional<Instant> next_wake(const Record& record, const Settings& settings)
       if (round.state == State::kGathering) at(member.deadline);
       at_future(member.declined_until);
     }
-    if (round.state == State::kGathering && is_gated(round.plan) && quorum_complete(record, round)) {
-      if (const auto opens = look_at_gate(record, round, record.now).opens_at) at_future(*opens);
-    }
+    if (!PLANTED(sleeps_over_hold)) at_future(round.hold_until);
     if (round.grant) at(round.grant->lease_until + lock_delay(round, settings));
     if (round.sever && round.state != State::kIndeterminate && !PLANTED(sleeps_over_sever)) at(round.sever->confirm_by);
   }

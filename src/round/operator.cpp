@@ -1,4 +1,7 @@
 // What an operator does: sever, resolve, pin, excuse, rebind. Every one of it is an event that names who and why.
+#include <algorithm>
+#include <utility>
+
 #include "round/history.h"
 #include "round/past.h"
 #include "round/planted.h"
@@ -15,6 +18,7 @@ Reply no_such_round(const Record& record, const RoundId& id) {
 
 void sever_one(Draft& draft, Round& round, const SeverRound& command) {
   const std::string why = "severed by " + command.actor + ": " + command.reason;
+  if (!round.sever) end_ballots_for(draft, round.plan);
   if (round.state == State::kGathering) {
     round.sever = Sever{command.actor, command.reason, draft.now, {}};  // its members are told why, not only that
     return draft.end(round, State::kDissolved, why);
@@ -36,6 +40,11 @@ void sever_one(Draft& draft, Round& round, const SeverRound& command) {
   }
 }
 
+bool is_in_use(const Record& record) {
+  return std::ranges::any_of(record.rounds, [](const Round& round) { return !is_final(round.state); }) ||
+         std::ranges::any_of(record.gate.presences.all(), [](const auto& entry) { return !entry.second.silent; });
+}
+
 // The event of the move names the operator; those of rounds that it made obsolete do not.
 Reply resolve(Draft& draft, Round& round, State verdict, Outcome outcome, const std::string& actor) {
   const std::size_t moved = draft.events.size();
@@ -44,25 +53,37 @@ Reply resolve(Draft& draft, Round& round, State verdict, Outcome outcome, const 
   return done(&round);
 }
 
-// An excuse lowers the quorum at once: a name that was mistyped would let a round begin without the party that was
-// meant. Where no name is known there is nobody to mistake it for.
-std::optional<Reply> nobody_of_that_name(const Record& record, const PartyName& party) {
+}  // namespace
+
+std::optional<Reply> unknown_target(const Record& record) {
+  if (record.revision.value > 0) return std::nullopt;
+  return refused(ErrorCode::kNotFound, "TARGET_UNKNOWN",
+                 "there is no target " + record.target.value + "; list the targets with syzygy target list",
+                 {{"target", record.target.value}});
+}
+
+// An excuse lowers the quorum at once, so a mistyped name would let a round start without the party that was meant.
+std::optional<Reply> unknown_party(const Record& record, const PartyName& party, bool may_be_new) {
+  constexpr std::size_t kNamedMax = 8;
   const std::set<PartyName> known = known_parties(record);
-  if (known.empty() || known.contains(party)) return std::nullopt;
+  if ((known.empty() && may_be_new) || known.contains(party)) return std::nullopt;
   const std::string near = nearest(party, known);
   std::string others;
   std::size_t named = 0;
   for (const PartyName& name : known) {
-    if (!near.empty() || named++ == 8) break;
+    if (named++ == kNamedMax) break;
     others += (others.empty() ? "" : ", ") + name.value;
   }
-  return refused(ErrorCode::kNotFound, "PARTY_UNKNOWN",
-                 "nobody called " + party.value + " ever came to target " + record.target.value + "; " +
-                     (near.empty() ? others : near) + " did. If the name is meant: --new-name (newName over HTTP)",
+  std::string message = "target " + record.target.value + " has no party " + party.value;
+  if (!known.empty()) message += near.empty() ? "; its parties are " + others : "; the closest name is " + near;
+  if (may_be_new) message += ". If the name is correct, add --new-name (newName over HTTP)";
+  return refused(ErrorCode::kNotFound, "PARTY_UNKNOWN", std::move(message),
                  {{"party", party.value}, {"nearest", near}});
 }
 
-}  // namespace
+std::string creation_notice(const Record& record) {
+  return record.revision.value > 0 ? "" : "target " + record.target.value + " did not exist and was created";
+}
 
 Reply on_sever(Draft& draft, const SeverRound& sever) {
   Record& record = draft.record;
@@ -171,6 +192,16 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish) {
 Reply on_set_target(Draft& draft, const SetTarget& set) {
   Record& record = draft.record;
   const bool excuses = set.excuse && set.excuse_for.count() > 0;
+  if ((set.excuse && set.known_only) || set.archive) {
+    if (auto refusal = unknown_target(record)) return *refusal;
+  }
+  if (set.archive.value_or(false) && is_in_use(record)) {
+    return refused(ErrorCode::kFailedPrecondition, "TARGET_IN_USE",
+                   "target " + record.target.value +
+                       " has an unfinished round or a running instance, so it cannot be archived; see syzygy status "
+                       "--target " +
+                       record.target.value);
+  }
   if (excuses || set.change_pin) {
     // A pinned roster that is excused to the last party could be completed by nobody.
     std::set<PartyName> left;
@@ -189,7 +220,7 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
   }
   if (excuses) {
     if (set.known_only && !record.excuses.contains(*set.excuse)) {
-      if (auto refusal = nobody_of_that_name(record, *set.excuse)) return *refusal;
+      if (auto refusal = unknown_party(record, *set.excuse, true)) return *refusal;
     }
     if (!record.excuses.contains(*set.excuse) && record.excuses.size() >= draft.settings.parties_max &&
         !PLANTED(excuses_without_end)) {
@@ -202,6 +233,15 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
     return refused(ErrorCode::kFailedPrecondition, "TARGET_BUSY",
                    "target " + record.target.value + " is held by round " + draft.holder()->id.value +
                        "; rebind it when that has ended, or sever or resolve it first");
+  }
+  Reply reply = done();
+  reply.notice = creation_notice(record);
+  if (set.archive) {
+    record.archived = *set.archive;
+    Event& event = draft.note(EventKind::kGateSet);
+    event.actor = set.actor;
+    event.text = std::string(*set.archive ? "the target was archived" : "the target was restored from the archive") +
+                 (set.reason.empty() ? "" : ": " + set.reason);
   }
   if (set.change_pin) {
     if (set.pin) {
@@ -237,8 +277,6 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
     bind(draft, *set.rebind, std::move(said));
   }
   supersede_requorumed(draft, "the pin or an excuse changed the effective quorum");
-  Reply reply;
-  reply.verdict = Verdict::kDone;
   return reply;
 }
 

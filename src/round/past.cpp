@@ -39,7 +39,7 @@ void forget_vote(Member& member) {
   member.absent = false;
   member.reason.clear();
   member.hold = Duration{0};
-  member.unattended = false;
+  member.unattended = member.accepts_prefix = false;
 }
 
 void add_names(const Round& round, std::set<PartyName>& names) {
@@ -68,7 +68,7 @@ void keep_past(Record& record, const Round& retires) {
   Round kept = replaces ? retires : *record.past;
   const Round* other = replaces ? (record.past ? &*record.past : nullptr) : &retires;
   if (replaces) {
-    kept.unreported_gone = Instant{};
+    kept.prefix = 0;
     kept.members = one_each(retires.members);
     for (Member& member : kept.members) {
       forget_vote(member);
@@ -191,6 +191,7 @@ std::set<PartyName> known_parties(const Record& record) {
   if (record.past) add_names(*record.past, names);
   for (const auto& [party, visit] : record.visits) names.insert(party);
   if (record.pin) names.insert(record.pin->quorum.roster.begin(), record.pin->quorum.roster.end());
+  for (const auto& [party, ballot] : record.ballots) names.insert(party);
   names.insert(record.gate.reporters.begin(), record.gate.reporters.end());
   return names;
 }

@@ -140,6 +140,27 @@ namespace syzygy::round {
   X(lets_old_code_start, "gate", "old code is let in while its schema is taken away") \
   X(silence_unseen, "gate", "an instance whose lease is over is said to run") \
   X(buries_the_living, "PRESENCE_LIVE", "a live instance is confirmed gone") \
+  X(votes_are_for_plans, "votes", "a vote counts only for its own plan") \
+  X(ballots_count_twice, "votes", "a vote counts again for a step that was applied and reverted") \
+  X(lent_quorum_ignored, "votes", "a vote counts in a round with a smaller quorum than it asked for") \
+  X(quorum_cannot_change, "votes", "a vote with a new quorum is refused because of older votes") \
+  X(empty_vote_ignored, "votes", "a vote with nothing pending does not replace the party's last one") \
+  X(replaced_voter_stays, "votes", "the process of a replaced vote keeps counting") \
+  X(replaced_voter_returns, "votes", "the process of a replaced vote casts it again") \
+  X(abort_keeps_ballots, "votes", "the votes for an aborted plan apply it later") \
+  X(excuse_counts_twice, "excuse", "a party is subtracted from a quorum that no longer includes it") \
+  X(prefix_waits, "gate", "a step that qualifies waits for the rest of its plan") \
+  X(checksums_ignored, "gate", "a release contains any step with an ID that it has") \
+  X(reused_name_trusted, "gate", "old instances get the new set of a reused release name") \
+  X(unknown_release_passes, "gate", "an unknown release contains every step") \
+  X(revert_trusts_name, "gate", "a revert tolerates the release that it was started with") \
+  X(override_is_broad, "17", "an override covers instances that started after it") \
+  X(pause_ignored, "17", "a paused step runs") \
+  X(rejections_ignored, "gate", "a party whose reports are rejected counts as clear") \
+  X(any_release_restarts_hold, "gate", "the end of a release that contains the step restarts its hold") \
+  X(vote_restarts_hold, "gate", "each new vote for a step restarts its hold") \
+  X(sleeps_over_hold, "18", "nothing wakes the record when a hold ends") \
+  X(tolerated_not_frozen, "gate", "the named releases are not stored at the election") \
   X(gate_forgets, "gate", "a store that begins anew takes its silence for nobody running")
 
 // Guards without a row above, and where they are held instead.
@@ -156,6 +177,9 @@ namespace syzygy::round {
   X("NOTHING_TO_SEVER", "nothing to act on: without it the process would stop") \
   X("NOT_INDETERMINATE", "nothing to act on: without it the process would stop") \
   X("PARTY_UNKNOWN", "what people typed, not what programs decide: service_test") \
+  X("TARGET_UNKNOWN", "a mistyped name, not a decision: service_test") \
+  X("TARGET_IN_USE", "archiving decides nothing: the transcript archive") \
+  X("COMPATIBLE_LIMIT", "a bound on what operators declare: releases_test") \
   X("RECORD_NEWER", "the codec's: codec_test") \
   X("RECORD_CORRUPT", "the codec's: codec_test")
 // clang-format on

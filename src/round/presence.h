@@ -23,6 +23,7 @@ struct Presence {
   Instant lease_until;
   bool held_back = false;  // it came while a round was applied that it does not survive
   bool silent = false;     // its lease is over
+  Instant silent_since;    // set only where silent instances expire
 
   friend bool operator==(const Presence&, const Presence&) = default;
 };

@@ -112,6 +112,8 @@ void begin(Draft& draft, const std::string& from, std::string why) {
         end_vote(draft, round, member, "the store went back in time: vote again");
     }
   }
+  if (!PLANTED(old_votes_count)) end_ballots(draft);
+  record.gate.opened.reset();
   Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
   assume_run(draft, *held);

@@ -21,6 +21,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "round/presence.h"
+#include "round/releases.h"
 
 namespace syzygy::round {
 
@@ -102,6 +103,7 @@ struct Member {
   std::string reason;       // of an approval
   Duration hold{0};         // how long the gate stays shut after the last instance of another release has ended
   bool unattended = false;  // no operator reads its warnings, so a gate that cannot see the old release must hold
+  bool accepts_prefix = false;  // when its round is superseded by a prefix of the plan, it joins again with that prefix
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -216,9 +218,10 @@ struct Round {
   std::optional<Instant> elected_at;
   Instant ended_at;  // meaningful in a final state
   Instant linger_until;
-  std::set<ReleaseName> tolerates;  // since it was elected, where any instance of the application ever reported
-  std::string gate_opened;          // who let it pass, and why
-  Instant unreported_gone;          // when an operator confirmed that old code without a sidecar has stopped; 0: never
+  std::set<ReleaseName> tolerates;  // of a gated round: the releases that its parties named at the election
+  std::string gate_opened;          // the actor and reason of the override under which it was elected
+  Instant hold_until;               // while it gathers and only a hold keeps it waiting; otherwise 0
+  std::size_t prefix = 0;           // SUPERSEDED: this many of its first steps can be applied as a plan of their own
 
   friend bool operator==(const Round&, const Round&) = default;
 };
@@ -277,6 +280,48 @@ struct Answered {
   friend bool operator==(const Answered&, const Answered&) = default;
 };
 
+// A party's latest vote. It counts for the steps that it contains, in any round (support.h).
+struct Ballot {
+  Member voter;  // as it joined. Its `vote_until` ends the ballot
+  StepSet steps;
+  Quorum asked;                            // parties 0: an approval, which asks for none
+  std::map<std::uint64_t, Instant> since;  // by catalog number: pending steps that the party's previous vote had too
+  std::vector<IncarnationId> casters;      // the newest processes that cast this same vote
+  std::vector<IncarnationId> replaced;     // the newest that cast an earlier, different one
+
+  [[nodiscard]] bool is_current(Instant now) const { return voter.vote_until > now; }
+  friend bool operator==(const Ballot&, const Ballot&) = default;
+};
+
+// An operator's statement about gated steps. It ends when they have been applied.
+struct Waiver {
+  std::string actor;
+  std::string reason;
+  Instant at;
+  std::set<std::string> steps;  // as tag_of() in gate.h names them
+  bool all_steps = false;
+
+  friend bool operator==(const Waiver&, const Waiver&) = default;
+};
+
+// Lets the waiver's steps pass in spite of what closed the gate when it was given.
+struct Override {
+  Waiver waiver;
+  Instant until;
+  std::set<std::string> instances;
+  std::set<PartyName> parties;  // that were blind, or whose reports were being rejected
+
+  friend bool operator==(const Override&, const Override&) = default;
+};
+
+// The daemon is refusing reports of a party's instances, so it cannot know what runs there.
+struct Rejection {
+  Instant since;
+  Instant until;
+
+  friend bool operator==(const Rejection&, const Rejection&) = default;
+};
+
 // What the release gate judges by (gate.h), and what operators say about it.
 struct ReleaseGate {
   GateMode mode = GateMode::kEnforce;
@@ -285,9 +330,17 @@ struct ReleaseGate {
   Presences presences;
   std::set<PartyName> reporters;        // of which an instance ever reported
   std::map<PartyName, Excuse> exempt;   // that need not
-  std::map<ReleaseName, Instant> gone;  // when the last instance of a release ended
+  std::map<ReleaseName, Instant> gone;  // when an instance of a release last ended. "": of an unknown release
   Instant unsure_until;  // the record began anew below a target with a past: who runs is still being heard
   std::optional<Instant> next_silence;  // no lease of an instance that is not silent ends earlier
+  std::optional<Override> opened;
+  std::optional<Waiver> unreported;          // old code without a sidecar is confirmed to have stopped
+  std::optional<Waiver> paused;              // has no steps: it holds all of them
+  std::map<std::string, Waiver> compatible;  // by release name, or by a prefix of names followed by '*'
+  std::map<PartyName, Rejection> rejected;
+  Instant rejections_ended;  // an unknown instance may have run until then
+  Duration expire_after{0};  // a silent instance counts as ended after this long. 0: never
+  Instant expiry_from;       // silence before this does not count: expiry was off, or the daemon was down
 
   friend bool operator==(const ReleaseGate&, const ReleaseGate&) = default;
 };
@@ -339,6 +392,9 @@ struct Record {
   KnownHistory history;
   StepNames step_names;
   std::string graced_boot;  // the daemon start that last gave grace
+  SharedCatalog catalog;
+  std::map<PartyName, Ballot> ballots;  // kept for a while after they end, as the list of the regions that vote
+  bool archived = false;                // left out of lists until a party or an instance uses the target again
 
   friend bool operator==(const Record&, const Record&) = default;
 };

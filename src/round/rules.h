@@ -4,6 +4,8 @@
 // afterwards.
 #pragma once
 
+#include <span>
+
 #include "round/command.h"
 #include "round/draft.h"
 #include "round/effect.h"
@@ -22,7 +24,9 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish);  // operator
 Reply on_set_target(Draft& draft, const SetTarget& set);             // operator.cpp
 Reply on_vote(Draft& draft, const Vote& vote);                       // voting.cpp
 Reply on_attend(Draft& draft, const Attend& attend);                 // attending.cpp
-Reply on_set_gate(Draft& draft, const SetGate& set);                 // attending.cpp
+Reply on_rejected(Draft& draft, const RejectedReport& report);       // attending.cpp
+Reply on_set_gate(Draft& draft, const SetGate& set);                 // gate_settings.cpp
+Reply on_register(Draft& draft, const RegisterRelease& command);     // learning.cpp
 void on_grace(Draft& draft, const Grace& grace);                     // leases.cpp
 
 // The vote of `member` is over. False: it had none. (voting.cpp)
@@ -32,12 +36,39 @@ bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& w
 // A party has one vote: those that `now`, who votes in `in`, had cast before are over. Since when it votes for this
 // plan and release without a break. (voting.cpp)
 Instant end_other_votes(Draft& draft, const Round& in, const Member& now);
-// What whoever has just voted is told: to stay, since the quorum is complete and nobody else could apply, or that it
-// may go. (voting.cpp)
-Reply stay_or_go(Draft& draft, Round& round, Member& member);
+// Records the vote of a join that was answered with `reply`, and decides whether the voter stays to apply. (voting.cpp)
+void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply);
 // Rounds that came to nothing in this step leave the votes for their plans standing: the next generation opens with
 // them. (voting.cpp)
 void gather_again_for_votes(Draft& draft);
+
+// Replaces the party's ballot. False if the vote is the same as before. (ballots.cpp, as are the following)
+bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked);
+// Whether the join repeats a vote that a later one of its party has replaced.
+bool is_replaced(const Record& record, const Join& join);
+// False if it had ended before.
+bool end_ballot(Draft& draft, Ballot& ballot);
+void end_ballots(Draft& draft);
+// Ends those that support a gated step of the plan.
+void end_ballots_for(Draft& draft, const Plan& plan);
+void forget_old_ballots(Draft& draft);
+Instant forget_at(const Ballot& ballot);
+
+// Adds the manifest to the catalog, as the set of release `name` unless that is empty. Returns the set, which is empty
+// if the catalog is full. (learning.cpp, as are the following)
+StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact);
+void learn_applied(Draft& draft, const Join& join);
+// REQUIRES: the round has just become SUCCEEDED or FAILED.
+void learn_outcome(Draft& draft, const Round& round);
+void forget_history(Draft& draft);
+// Whether the snapshot was read before the outcome was decided.
+bool precedes(const Snapshot& snapshot, const Outcome& outcome);
+
+// Refusals of names that were probably mistyped. `may_be_new`: the advice offers --new-name. (operator.cpp)
+std::optional<Reply> unknown_target(const Record& record);
+std::optional<Reply> unknown_party(const Record& record, const PartyName& party, bool may_be_new);
+// Tells an operator that the next change creates the target; empty if it exists. (operator.cpp)
+std::string creation_notice(const Record& record);
 
 // The database that a joiner comes with is the target's, or becomes it; else why not. (binding.cpp)
 std::optional<Reply> check_binding(Draft& draft, const Join& join);
@@ -61,8 +92,15 @@ void end_resync(Draft& draft);
 // Ends what time has ended: leases, deadlines, excuses, grants, unconfirmed severs, empty gatherings, lingering.
 // (leases.cpp)
 void end_what_is_over(Draft& draft);
-// Instances whose lease is over are silent from now on. (attending.cpp)
-void fall_silent(Draft& draft);
+// Marks instances as silent, expires them, and ends rejections. (attending.cpp, as are the next two)
+void end_presences(Draft& draft);
+// The instances are known to have ended.
+void remove_instances(Draft& draft, std::span<const std::string> instances);
+std::optional<Instant> next_expiry(const ReleaseGate& gate);
+// Ends the exemptions and the override that have expired. (gate_settings.cpp)
+void end_gate_settings(Draft& draft);
+// Updates Round::hold_until, and notes each hold that has ended. (leases.cpp)
+void track_holds(Draft& draft);
 // Rounds at odds with each other are marked, and unmarked. (joining.cpp)
 void compare_gatherings(Draft& draft);
 // The next instant at which end_what_is_over() or elect() has something to do. (leases.cpp)

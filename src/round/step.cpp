@@ -114,6 +114,8 @@ Reply execute(Draft& draft, const Command& command) {
         if constexpr (std::is_same_v<C, Vote>) return on_vote(draft, c);
         if constexpr (std::is_same_v<C, Attend>) return on_attend(draft, c);
         if constexpr (std::is_same_v<C, SetGate>) return on_set_gate(draft, c);
+        if constexpr (std::is_same_v<C, RegisterRelease>) return on_register(draft, c);
+        if constexpr (std::is_same_v<C, RejectedReport>) return on_rejected(draft, c);
         return Reply{};  // Tick, Grace, Remind: looked at before
       },
       command);
@@ -178,6 +180,7 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   if (ticks || !PLANTED(elects_later)) elect(draft);
   gather_again_for_votes(draft);
   compare_gatherings(draft);
+  track_holds(draft);
 
   if (!same_but_for_time(before, changing)) {
     std::erase_if(changing.answered, [&](const auto& entry) { return entry.second.keep_until <= changing.now; });

@@ -7,6 +7,7 @@
 #include "round/election.h"
 #include "round/gate.h"
 #include "round/planted.h"
+#include "round/support.h"
 
 namespace syzygy::round {
 
@@ -68,6 +69,11 @@ std::vector<PartyName> counted(const Record& record, const Round& r) {
       continue;
     members.push_back(&member);
   }
+  if (may_borrow(record, r)) {
+    for (const Support::Backer& backer : Support(record, r).of(r.plan.steps.size() - 1)) {
+      if (backer.lent != nullptr) members.push_back(backer.member);
+    }
+  }
   std::ranges::sort(members, {}, [](const Member* m) { return m->order; });
   std::set<std::string_view> seen;
   std::vector<PartyName> parties;
@@ -84,6 +90,7 @@ std::vector<PartyName> missing(const Record& record, const Round& r) {
 }
 
 bool quorum_complete(const Record& record, const Round& r) {
+  if (may_borrow(record, r)) return Support(record, r).steps_with_quorum() == r.plan.steps.size();
   // The roster's members are distinct, so that all of it is there exactly when as many count as it has.
   // The cheap comparison first: a large round is asked this with every join.
   return r.effective.parties > 0 && r.members.size() >= r.effective.parties &&
@@ -98,14 +105,17 @@ std::string waits_for(const Record& record, const Round& r, Instant now) {
     return r.sever ? "it was severed; its end is not confirmed yet"
                    : "the applier was lost; somebody able to look is awaited";
   }
-  if (r.state != State::kGathering || !quorum_complete(record, r)) return {};
+  if (r.state != State::kGathering || voted_steps(record, r) == 0) return {};
   if (const Round* holding = holder(record)) {
     return "the target is held by round " + holding->id.value + ", which is " + std::string(to_string(holding->state));
   }
-  if (gate_is_shut(record, r, now)) {
-    return "the release gate is shut: " + why_not_clear(look_at_gate(record, r, now));
+  if (ready_steps(record, r, now) == 0) {
+    return "the release gate is closed: " + why_not_clear(look_at_gate(record, r, now));
   }
-  if (first_applier(record, r, now) != nullptr) return {};
+  if (first_applier(record, r, now) != nullptr) {  // a client that cannot apply a prefix waits for the whole plan
+    const GateView view = look_at_gate(record, r, now);
+    return view.shut ? "the release gate is closed: " + why_not_clear(view) : "";
+  }
   const bool waits = std::ranges::any_of(r.members, [](const Member& member) { return is_present(member); });
   return waits ? "nobody who is here may apply" : "all have voted, and nobody waits: the next caller applies";
 }
@@ -154,6 +164,7 @@ constexpr std::size_t kVisitBytes = 850;
 constexpr std::size_t kExcuseBytes = 4'600;
 constexpr std::size_t kRoundBytes = 20'000;  // outcome, sever, progress, whom it is at odds with
 constexpr std::size_t kPartyBytes = 210;     // of a roster, or one that acknowledged
+constexpr std::size_t kNumberPairBytes = 20;
 }  // namespace
 
 std::size_t weight(const Record& record) {
@@ -168,8 +179,22 @@ std::size_t weight(const Record& record) {
   if (record.past) add(*record.past);
   bytes += (record.history.steps.size() + record.gate.reporters.size() + record.gate.gone.size()) * kPartyBytes +
            record.gate.exempt.size() * kExcuseBytes + record.step_names.size() * (kStepBytes + kPartyBytes);
+  bytes += record.catalog->bytes() + record.gate.rejected.size() * 2 * kPartyBytes;
+  for (const auto& [party, ballot] : record.ballots) {
+    bytes += kMemberBytes + (ballot.steps.ranges.size() + ballot.since.size()) * kNumberPairBytes +
+             (1 + ballot.asked.roster.size() + ballot.casters.size() + ballot.replaced.size()) * kPartyBytes;
+  }
+  const auto add_waiver = [&](const Waiver& waiver) { bytes += kExcuseBytes + waiver.steps.size() * kStepBytes; };
+  if (const auto& opened = record.gate.opened) {
+    add_waiver(opened->waiver);
+    bytes += opened->parties.size() * kPartyBytes;
+    for (const std::string& instance : opened->instances) bytes += instance.size() + 2;
+  }
+  if (record.gate.unreported) add_waiver(*record.gate.unreported);
+  if (record.gate.paused) add_waiver(*record.gate.paused);
+  for (const auto& [pattern, waiver] : record.gate.compatible) add_waiver(waiver);
   for (const auto& [instance, presence] : record.gate.presences.all()) {
-    bytes += instance.size() + presence.party.value.size() + presence.release.value.size() + presence.host.size() + 32;
+    bytes += instance.size() + presence.party.value.size() + presence.release.value.size() + presence.host.size() + 40;
   }
   return bytes;
 }

@@ -6,6 +6,7 @@
 #include "round/history.h"
 #include "round/planted.h"
 #include "round/rules.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -43,6 +44,7 @@ void acknowledge_for_all(Draft& draft, Round& round) {
 
 bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why) {
   if (member.vote_until == Instant{} || member.standing != Standing::kLive) return false;
+  if (member.absent) member.deadline = member.vote_until;  // so it does not appear to have timed out
   member.vote_until = member.voted_since = Instant{};
   if (!member.absent) return true;  // its process waits all the same
   member.absent = false;
@@ -74,24 +76,26 @@ Instant end_other_votes(Draft& draft, const Round& in, const Member& now) {
   return since;
 }
 
-Reply stay_or_go(Draft& draft, Round& round, Member& member) {
-  const bool needed = round.state != State::kGathering || quorum_complete(draft.record, round);
+namespace {
+
+// A voter stays if steps of its plan can run and no other process is there to apply them.
+bool must_stay(const Record& record, const Round& round, const Member& voter) {
   const bool another = std::ranges::any_of(round.members, [&](const Member& other) {
-    return other.incarnation != member.incarnation && is_present(other) && other.may_apply;
+    return other.incarnation != voter.incarnation && is_present(other) && other.may_apply;
   });
-  Reply reply;
-  reply.round = round.id;
-  if (member.may_apply && needed && !another && !PLANTED(nobody_stays)) {
-    reply.verdict = Verdict::kWait;
-    reply.lease_until = member.lease_until;
-    return reply;
-  }
-  member.absent = true;
-  reply.verdict = Verdict::kDone;
-  return reply;
+  if (!voter.may_apply || another || PLANTED(nobody_stays)) return false;
+  if (round.state != State::kGathering) return true;
+  return voter.accepts_prefix ? voted_steps(record, round) > 0 : quorum_complete(record, round);
 }
 
-namespace {
+// A vote that was cast while its round was running may have been replaced since.
+bool still_supports(const Record& record, const PartyName& party, const Plan& plan) {
+  const auto ballot = record.ballots.find(party);
+  if (!takes_ballots(plan) || ballot == record.ballots.end()) return true;
+  return std::ranges::all_of(plan.steps, [&](const Step& step) {
+    return ballot->second.is_current(record.now) && record.catalog->contains(ballot->second.steps, key_of(step));
+  });
+}
 
 Reply take_back(Draft& draft, const Vote& vote) {
   Record& record = draft.record;
@@ -115,15 +119,50 @@ Reply take_back(Draft& draft, const Vote& vote) {
         reply.round = round.id;
     }
   }
-  if (!reply.round) {
+  const auto ballot = record.ballots.find(vote.party);
+  const bool had_ballot = ballot != record.ballots.end() && end_ballot(draft, ballot->second);
+  if (!reply.round && !had_ballot) {
     return refused(ErrorCode::kNotFound, "VOTE_UNKNOWN",
-                   "no vote of " + vote.party.value + " stands on target " + record.target.value);
+                   vote.party.value + " has no current vote on target " + record.target.value);
   }
+  if (!reply.round) {
+    Event& event = draft.note(EventKind::kPartyLeft);
+    event.party = vote.party;
+    event.text = "the vote was withdrawn" + (vote.reason.empty() ? "" : ": " + vote.reason);
+  }
+  reply.vote_changed = true;
   reply.verdict = Verdict::kDone;
   return reply;
 }
 
 }  // namespace
+
+void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply) {
+  Record& record = draft.record;
+  const Quorum asked = record.pin ? record.pin->quorum : join.quorum.value_or(Quorum{});
+  reply.vote_changed = cast_ballot(draft, voter, std::move(steps), asked);
+  if (reply.verdict == Verdict::kWait) {
+    Round& round = *draft.find(*reply.round);
+    Member& member = *std::ranges::find(round.members, voter.incarnation, &Member::incarnation);
+    if (must_stay(record, round, member)) return;
+    member.absent = true;
+    reply.verdict = Verdict::kDone;
+    reply.lease_until.reset();
+    return;
+  }
+  // It entered no round, but it still replaces the party's votes for other plans.
+  const PlanHash hash = join.plan ? plan_hash(*join.plan) : PlanHash{};
+  for (Round& round : record.rounds) {
+    if (round.state != State::kGathering || round.hash == hash || PLANTED(empty_vote_ignored)) continue;
+    for (Member& member : round.members) {
+      if (member.party == join.party) end_vote(draft, round, member, "the party voted again");
+    }
+  }
+  if (reply.vote_changed) {
+    draft.note(EventKind::kVoteStands, nullptr, voter).text =
+        join.release.empty() ? "voted" : "voted for release " + join.release.value;
+  }
+}
 
 Reply on_vote(Draft& draft, const Vote& vote) {
   Record& record = draft.record;
@@ -162,9 +201,9 @@ Reply on_vote(Draft& draft, const Vote& vote) {
   member.reason = vote.reason;
   chosen->members.push_back(member);
   draft.note(EventKind::kPartyJoined, chosen, member).text = "voted" + (vote.reason.empty() ? "" : ": " + vote.reason);
-  Reply reply;
-  reply.verdict = Verdict::kDone;
-  reply.round = chosen->id;
+  StepSet steps = takes_ballots(chosen->plan) ? learn_release(draft, {}, manifest_of(chosen->plan), false) : StepSet{};
+  Reply reply = done(chosen);
+  reply.vote_changed = cast_ballot(draft, member, std::move(steps), {});
   return reply;
 }
 
@@ -180,6 +219,7 @@ void gather_again_for_votes(Draft& draft) {
     std::vector<Member> votes;
     for (const Member& member : was->members) {
       if (member.standing != Standing::kLive || member.vote_until <= draft.now) continue;
+      if (!still_supports(record, member.party, was->plan)) continue;
       votes.push_back(member);
       votes.back().absent = true;
       votes.back().declined_until = Instant{};

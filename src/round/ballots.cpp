@@ -1,0 +1,112 @@
+// Ballots: each party's latest vote, as the set of migrations that it is for (PROTOCOL.md, "Voting").
+#include <algorithm>
+#include <utility>
+
+#include "round/gate.h"
+#include "round/planted.h"
+#include "round/rules.h"
+#include "round/support.h"
+
+namespace syzygy::round {
+namespace {
+
+constexpr std::size_t kIncarnationsMax = 16;  // in each of a ballot's two lists
+constexpr Duration kEndedBallotKept = std::chrono::days{30};
+
+void append(std::vector<IncarnationId>& list, const IncarnationId& incarnation) {
+  std::erase(list, incarnation);
+  list.push_back(incarnation);
+  if (list.size() > kIncarnationsMax) list.erase(list.begin());
+}
+
+// The processes of a replaced vote must not keep counting for it.
+void dismiss(Draft& draft, const Ballot& ballot) {
+  for (Round& round : draft.record.rounds) {
+    if (round.state != State::kGathering || PLANTED(replaced_voter_stays)) continue;
+    for (Member& member : round.members) {
+      if (member.standing != Standing::kLive || std::ranges::count(ballot.replaced, member.incarnation) == 0) continue;
+      end_vote(draft, round, member, "the party voted again");
+      if (member.standing == Standing::kLeft) continue;
+      member.standing = Standing::kLeft;
+      draft.note(EventKind::kPartyLeft, &round, member).text = "the party voted again";
+    }
+  }
+}
+
+void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
+  const Catalog& catalog = *draft.record.catalog;
+  for (const auto& [key, entry] : catalog.steps) {
+    if (entry.applied || entry.stage == Stage::kPreDeploy || PLANTED(vote_restarts_hold)) continue;
+    if (supports(catalog, before, key, draft.now) && catalog.contains(ballot.steps, key)) {
+      ballot.since[entry.number] = supported_since(catalog, before, key);
+    }
+  }
+}
+
+}  // namespace
+
+bool is_replaced(const Record& record, const Join& join) {
+  const auto ballot = record.ballots.find(join.party);
+  return join.vote_for.count() > 0 && ballot != record.ballots.end() && !PLANTED(replaced_voter_returns) &&
+         std::ranges::count(ballot->second.replaced, join.request.incarnation) > 0;
+}
+
+bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked) {
+  Record& record = draft.record;
+  Ballot ballot;
+  ballot.voter = std::move(voter);
+  ballot.voter.order = ++record.order;
+  ballot.voter.joined_at = ballot.voter.voted_since = draft.now;
+  ballot.steps = std::move(steps);
+  ballot.asked = asked;
+  bool changed = true;
+  if (const auto found = record.ballots.find(ballot.voter.party); found != record.ballots.end()) {
+    const Ballot& before = found->second;
+    inherit(draft, before, ballot);
+    ballot.replaced = before.replaced;
+    const bool same = before.voter.release == ballot.voter.release && before.steps == ballot.steps;
+    for (const IncarnationId& caster : before.casters) {
+      if (caster != ballot.voter.incarnation) append(same ? ballot.casters : ballot.replaced, caster);
+    }
+    changed = !same || !before.is_current(draft.now);
+  } else if (record.ballots.size() >= draft.settings.parties_max) {
+    record.ballots.erase(
+        std::ranges::min_element(record.ballots, {}, [](const auto& entry) { return entry.second.voter.order; }));
+  }
+  std::erase(ballot.replaced, ballot.voter.incarnation);
+  append(ballot.casters, ballot.voter.incarnation);
+  dismiss(draft, ballot);
+  const PartyName party = ballot.voter.party;
+  record.ballots[party] = std::move(ballot);
+  return changed;
+}
+
+bool end_ballot(Draft& draft, Ballot& ballot) {
+  if (!ballot.is_current(draft.now)) return false;
+  ballot.voter.vote_until = draft.now;
+  ballot.steps = {};
+  ballot.since.clear();
+  return true;
+}
+
+void end_ballots(Draft& draft) {
+  for (auto& [party, ballot] : draft.record.ballots) end_ballot(draft, ballot);
+}
+
+void end_ballots_for(Draft& draft, const Plan& plan) {
+  if (!takes_ballots(plan) || PLANTED(abort_keeps_ballots)) return;
+  for (auto& [party, ballot] : draft.record.ballots) {
+    const auto supported = [&](const Step& step) {
+      return is_gated(plan, step) && supports(*draft.record.catalog, ballot, key_of(step), draft.now);
+    };
+    if (std::ranges::any_of(plan.steps, supported)) end_ballot(draft, ballot);
+  }
+}
+
+void forget_old_ballots(Draft& draft) {
+  std::erase_if(draft.record.ballots, [&](const auto& entry) { return forget_at(entry.second) <= draft.now; });
+}
+
+Instant forget_at(const Ballot& ballot) { return ballot.voter.vote_until + kEndedBallotKept; }
+
+}  // namespace syzygy::round

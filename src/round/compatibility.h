@@ -1,0 +1,33 @@
+// compatibility.h - whether a release can run on the target's current schema, as far as the daemon knows it. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "round/round.h"
+
+namespace syzygy::round {
+
+struct Compatibility {
+  // In the order in which they are checked.
+  enum class Kind : std::uint8_t {
+    kUnknownHistory,   // no client has listed the target's history
+    kUnknownRelease,   // no client has listed the release's migrations
+    kChecksumDiffers,  // a different migration is applied under the ID of one that the release ships
+    kLacksApplied,     // it lacks an applied step that is not pre-deploy, or one that is being applied
+    kNeedsPending,     // it ships a step that is not applied and not known to be post-deploy
+    kCompatible,
+  };
+  Kind kind = Kind::kCompatible;
+  StepId step;
+
+  [[nodiscard]] bool is_broken() const { return kind == Kind::kChecksumDiffers || kind == Kind::kLacksApplied; }
+};
+
+Compatibility compatibility(const Record& record, const ReleaseName& release);
+Compatibility compatibility(const Record& record, const Manifest& manifest);
+
+// One sentence without a full stop. `subject` is "release v41", for example.
+std::string describe(const Compatibility& compatibility, const std::string& subject);
+
+}  // namespace syzygy::round

@@ -1,0 +1,114 @@
+// Keeps the catalog (releases.h) current: what releases ship, and what is applied in the target.
+#include <algorithm>
+#include <utility>
+
+#include "round/gate.h"
+#include "round/planted.h"
+#include "round/rules.h"
+
+namespace syzygy::round {
+namespace {
+
+std::set<ReleaseName> releases_in_use(const Record& record) {
+  std::set<ReleaseName> names;
+  for (const auto& [instance, presence] : record.gate.presences.all()) names.insert(presence.release);
+  for (const auto& [release, when] : record.gate.gone) names.insert(release);
+  for (const auto& [party, ballot] : record.ballots) names.insert(ballot.voter.release);
+  for (const Round& round : record.rounds) {
+    if (is_final(round.state)) continue;
+    for (const Member& member : round.members) names.insert(member.release);
+  }
+  return names;
+}
+
+// Whether the joiner read the history before a round that has since succeeded.
+bool is_outdated(const Record& record, const Join& join) {
+  return !join.checked && std::ranges::any_of(record.rounds, [&](const Round& round) {
+    return round.state == State::kSucceeded && precedes(*join.snapshot, *round.outcome);
+  });
+}
+
+}  // namespace
+
+bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
+  if (!outcome.in_target) return snapshot.token < outcome.token;
+  return !snapshot.last_outcome || snapshot.last_outcome->token < outcome.token;
+}
+
+StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact) {
+  Record& record = draft.record;
+  Catalog catalog = *record.catalog;
+  StepSet set = catalog.add(manifest, draft.now);
+  if (!name.empty()) catalog.define(name, set, exact, draft.now);
+  if (catalog == *record.catalog) return set;
+
+  std::set<ReleaseName> in_use = releases_in_use(record);
+  in_use.insert(name);
+  std::vector<const StepSet*> votes{&set};
+  for (const auto& [party, ballot] : record.ballots) votes.push_back(&ballot.steps);
+  catalog.prune(in_use, votes);
+  if (catalog.bytes() > kCatalogBytesMax) {  // an unknown release closes the gate, and an empty vote opens nothing
+    catalog = *record.catalog;
+    catalog.releases.erase(name);
+    set = {};
+  }
+  const Release* before = record.catalog->find(name);
+  const Release* after = catalog.find(name);
+  if (before != nullptr && after != nullptr && before->redefined_at != after->redefined_at) {
+    retire_release_name(record.gate, name);
+    draft.note(EventKind::kGateSet).text =
+        "release " + name.value + " now has different migrations; its older instances close the gate until they stop";
+  }
+  record.catalog.assign(std::move(catalog));
+  return set;
+}
+
+void learn_applied(Draft& draft, const Join& join) {
+  Record& record = draft.record;
+  if (!join.snapshot || (!join.snapshot->applied && !record.catalog->has_history) || is_outdated(record, join)) return;
+  Catalog catalog = *record.catalog;
+  if (join.snapshot->applied) {
+    catalog.set_history(*join.snapshot->applied, record.order, draft.now);
+  } else {
+    for (const Step& step : join.snapshot->recent) catalog.record(step, record.order, draft.now);
+  }
+  if (catalog.bytes() > kCatalogBytesMax) {
+    catalog = *record.catalog;
+    catalog.has_history = false;
+  }
+  record.catalog.assign(std::move(catalog));
+}
+
+void learn_outcome(Draft& draft, const Round& round) {
+  Record& record = draft.record;
+  const std::size_t done = round.state == State::kSucceeded
+                               ? round.plan.steps.size()
+                               : std::min<std::size_t>(round.outcome->steps_done, round.plan.steps.size());
+  const std::span<const Step> steps = std::span(round.plan.steps).first(done);
+  end_waivers(record.gate, steps);
+  if (round.plan.opaque) return;
+  if (!steps.empty() && !is_forward(round.plan)) end_ballots(draft);
+  if (record.catalog->steps.empty() && !record.catalog->has_history) return;
+  Catalog catalog = *record.catalog;
+  for (const Step& step : steps) catalog.record(step, record.order, draft.now);
+  record.catalog.assign(std::move(catalog));
+}
+
+void forget_history(Draft& draft) {
+  Catalog catalog = *draft.record.catalog;
+  catalog.set_history({}, draft.record.order, draft.now);
+  catalog.has_history = false;
+  draft.record.catalog.assign(std::move(catalog));
+}
+
+Reply on_register(Draft& draft, const RegisterRelease& command) {
+  if (auto refusal = unknown_target(draft.record)) return *refusal;
+  const bool is_new = draft.record.catalog->find(command.release) == nullptr;
+  learn_release(draft, command.release, command.manifest, true);
+  if (is_new && draft.record.catalog->find(command.release) != nullptr) {
+    draft.note(EventKind::kGateSet).text = "release " + command.release.value + " was registered";
+  }
+  return done();
+}
+
+}  // namespace syzygy::round

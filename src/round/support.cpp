@@ -1,0 +1,130 @@
+#include "round/support.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "round/gate.h"
+#include "round/planted.h"
+#include "round/rules.h"
+#include "round/view.h"
+
+namespace syzygy::round {
+namespace {
+
+bool meets(const Quorum& quorum, std::span<const Support::Backer> backers) {
+  const auto counts = [&](const Support::Backer& backer) {
+    return quorum.roster.empty() || quorum.roster.contains(backer.member->party);
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(backers, counts)) >= quorum.parties;
+}
+
+}  // namespace
+
+bool takes_ballots(const Plan& plan) { return !plan.opaque && is_gated(plan) && is_forward(plan); }
+
+bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {
+  const CatalogEntry* entry = catalog.find(key);
+  const bool spent = entry != nullptr && entry->changed >= ballot.voter.order && !PLANTED(ballots_count_twice);
+  return ballot.is_current(now) && !spent && catalog.contains(ballot.steps, key);
+}
+
+Instant supported_since(const Catalog& catalog, const Ballot& ballot, const StepKey& key) {
+  const CatalogEntry* entry = catalog.find(key);
+  const auto since = entry == nullptr ? ballot.since.end() : ballot.since.find(entry->number);
+  return since == ballot.since.end() ? ballot.voter.voted_since : since->second;
+}
+
+bool may_borrow(const Record& record, const Round& round) {
+  return round.state == State::kGathering && !record.ballots.empty() && takes_ballots(round.plan) &&
+         !PLANTED(votes_are_for_plans);
+}
+
+Support::Support(const Record& record, const Round& round) : record_(record), round_(round) {
+  const std::vector<Step>& steps = round.plan.steps;
+  std::map<PartyName, const Member*> members;
+  const auto rank = [](const Member& member) { return std::pair{!member.absent, member.order}; };
+  for (const Member& member : round.members) {
+    if (member.standing != Standing::kLive || record.excuses.contains(member.party)) continue;
+    const Member*& counting = members[member.party];
+    if (counting == nullptr || rank(member) > rank(*counting)) counting = &member;
+  }
+  for (const auto& [party, member] : members) backers_.push_back({member, nullptr, steps.size()});
+  if (!may_borrow(record, round)) return;
+  for (const auto& [party, ballot] : record.ballots) {
+    if (members.contains(party) || record.excuses.contains(party)) continue;
+    std::size_t count = 0;
+    while (count < steps.size() && supports(*record.catalog, ballot, key_of(steps[count]), record.now)) ++count;
+    if (count > 0) backers_.push_back({&ballot.voter, &ballot, count});
+  }
+}
+
+std::vector<Support::Backer> Support::all_of(std::size_t index) const {
+  std::vector<Backer> backers = backers_;
+  std::erase_if(backers, [&](const Backer& backer) { return backer.steps <= index; });
+  return backers;
+}
+
+std::vector<Support::Backer> Support::of(std::size_t index) const {
+  const std::set<PartyName>& roster = round_.effective.roster;
+  std::vector<Backer> backers = all_of(index);
+  std::erase_if(backers, [&](const Backer& one) { return !roster.empty() && !roster.contains(one.member->party); });
+  return backers;
+}
+
+const Ballot* Support::unmet(std::size_t index, std::span<const Backer> backers) const {
+  std::vector<const Quorum*> met;
+  for (const Backer& backer : backers_) {
+    if (backer.lent == nullptr || backer.steps <= index || PLANTED(lent_quorum_ignored)) continue;
+    const Quorum& asked = backer.lent->asked;
+    if (std::ranges::any_of(met, [&](const Quorum* quorum) { return *quorum == asked; })) continue;
+    if (!meets(effective_quorum(record_, asked), backers)) return backer.lent;
+    met.push_back(&asked);
+  }
+  return nullptr;
+}
+
+const Ballot* Support::unmet(std::size_t index) const { return unmet(index, all_of(index)); }
+
+bool Support::is_enough(std::size_t index, std::span<const Backer> backers) const {
+  return round_.effective.parties > 0 && meets(round_.effective, backers) && unmet(index, backers) == nullptr;
+}
+
+std::size_t Support::steps_with_quorum() const {
+  std::set<std::size_t> changes{0};  // the steps at which the backers change
+  for (const Backer& backer : backers_) changes.insert(backer.steps);
+  for (const std::size_t index : changes) {
+    if (index < round_.plan.steps.size() && !is_enough(index, all_of(index))) return index;
+  }
+  return round_.plan.steps.size();
+}
+
+Instant Support::decided_at(std::size_t index) const {
+  const StepKey key = key_of(round_.plan.steps[index]);
+  std::vector<std::pair<Instant, Backer>> arrivals;
+  for (const Backer& backer : all_of(index)) {
+    const Member& member = *backer.member;
+    Instant since = member.voted_since != Instant{} ? member.voted_since : member.joined_at;
+    const auto ballot = record_.ballots.find(member.party);
+    if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
+        supports(*record_.catalog, ballot->second, key, record_.now)) {
+      since = std::min(since, supported_since(*record_.catalog, ballot->second, key));
+    }
+    arrivals.emplace_back(since, backer);
+  }
+  std::ranges::sort(arrivals, {}, [](const auto& arrival) { return arrival.first; });
+  std::vector<Backer> arrived;
+  for (const auto& [since, backer] : arrivals) {
+    arrived.push_back(backer);
+    if (arrived.size() >= round_.effective.parties && is_enough(index, arrived)) return since;
+  }
+  return arrivals.empty() ? record_.now : arrivals.back().first;
+}
+
+std::size_t voted_steps(const Record& record, const Round& round) {
+  if (!may_borrow(record, round)) return quorum_complete(record, round) ? round.plan.steps.size() : 0;
+  return gated_prefix(round.plan, Support(record, round).steps_with_quorum());
+}
+
+}  // namespace syzygy::round
