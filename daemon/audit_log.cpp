@@ -32,12 +32,12 @@ void AuditLog::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void AuditLog::record(access::Deed deed, Recorded done) {
+void AuditLog::record(access::AuditEntry entry, Recorded done) {
   {
     const std::lock_guard lock(mutex_);
     // Entries without a waiting caller may use only half of the queue.
     if (!stopping_ && waiting_.size() < (done ? kAuditWaitingMax : kAuditWaitingMax / 2)) {
-      waiting_.emplace_back(std::move(deed), std::move(done));
+      waiting_.emplace_back(std::move(entry), std::move(done));
       came_.notify_all();
       return;
     }
@@ -91,7 +91,7 @@ Result<void> AuditLog::look_for_glass(const Head& head) {
     if (rows->empty()) break;
     for (const HistoryRow& row : *rows) {
       looked_to_ = row.revision;
-      const auto found = access::decode_deed(row.bytes);
+      const auto found = access::decode_audit_entry(row.bytes);
       if (found && found->what == kGlass) glass_.insert(found->detail);
     }
   }
@@ -118,17 +118,17 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     change.hint = false;
     std::vector<std::uint64_t> sequences;
     std::set<std::string> told;  // by this batch
-    for (auto& [deed, done] : batch) {
-      if (deed.what == kGlass && (glass_.contains(deed.detail) || !told.insert(deed.detail).second)) {
+    for (auto& [entry, done] : batch) {
+      if (entry.what == kGlass && (glass_.contains(entry.detail) || !told.insert(entry.detail).second)) {
         sequences.push_back(0);
         continue;
       }
-      deed.sequence = ++next.last;
-      deed.before = next.hash;
-      deed.at = *now;
-      next.hash = access::hash_of(deed);
-      change.history.push_back({deed.sequence, access::encode(deed)});
-      sequences.push_back(deed.sequence);
+      entry.sequence = ++next.last;
+      entry.before = next.hash;
+      entry.at = *now;
+      next.hash = access::hash_of(entry);
+      change.history.push_back({entry.sequence, access::encode(entry)});
+      sequences.push_back(entry.sequence);
     }
     if (change.history.empty()) return sequences;
     Writer out;
@@ -136,7 +136,7 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     out.number(next.last);
     out.string(next.hash);
     change.bytes = std::move(out).bytes();
-    if (next.last > access::kDeedsKept) change.history_floor = next.last - access::kDeedsKept + 1;
+    if (next.last > access::kAuditEntriesKept) change.history_floor = next.last - access::kAuditEntriesKept + 1;
     const auto done = store_.commit({&change, 1});
     if (!done) return std::unexpected(done.error());
     if (done->front().outcome == CommitOutcome::kCommitted) return sequences;
@@ -149,25 +149,25 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
   return failure(ErrorCode::kUnavailable, "STORE_BUSY", "too many concurrent writes. Try again.");
 }
 
-Result<api::Auditor::Deeds> AuditLog::read(std::uint64_t after, std::size_t limit) {
+Result<api::Auditor::Page> AuditLog::read(std::uint64_t after, std::size_t limit) {
   const auto loaded = store_.load(kAuditKey);
   if (!loaded) return std::unexpected(loaded.error());
   const auto head = head_of(*loaded);
   if (!head) return std::unexpected(head.error());
-  Deeds deeds{{}, head->last, head->hash};
+  Page page{{}, head->last, head->hash};
   const auto rows = store_.history(kAuditKey, after, limit);
   if (!rows) return std::unexpected(rows.error());
   for (const HistoryRow& row : *rows) {
     if (row.revision > head->last) break;  // appended after the head was read
-    auto deed = access::decode_deed(row.bytes);
-    if (!deed || deed->sequence != row.revision) {  // verification of the chain will fail here
-      deed = access::Deed{};
-      deed->sequence = row.revision;
-      deed->what = "damaged";
+    auto entry = access::decode_audit_entry(row.bytes);
+    if (!entry || entry->sequence != row.revision) {  // verification of the chain will fail here
+      entry = access::AuditEntry{};
+      entry->sequence = row.revision;
+      entry->what = "damaged";
     }
-    deeds.entries.push_back(*std::move(deed));
+    page.entries.push_back(*std::move(entry));
   }
-  return deeds;
+  return page;
 }
 
 }  // namespace syzygy::daemon

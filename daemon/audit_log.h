@@ -23,12 +23,12 @@ class AuditLog final : public api::Auditor {
   explicit AuditLog(Store& store);
   ~AuditLog() override { stop(); }
 
-  void record(access::Deed deed, Recorded done) override;
-  Result<Deeds> read(std::uint64_t after, std::size_t limit) override;
+  void record(access::AuditEntry entry, Recorded done) override;
+  Result<Page> read(std::uint64_t after, std::size_t limit) override;
   void stop();  // writes the queued entries and rejects later ones
 
  private:
-  using Asked = std::pair<access::Deed, Recorded>;
+  using Asked = std::pair<access::AuditEntry, Recorded>;
   struct Head {
     std::optional<Version> version;  // nullopt: there is no log yet
     std::uint64_t last = 0;

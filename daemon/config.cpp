@@ -13,9 +13,10 @@
 
 #include "access/credentials.h"
 #include "address/address.h"
+#include "base/duration.h"
+#include "base/escaping.h"
 #include "base/name.h"
-#include "base/shown.h"
-#include "base/written.h"
+#include "base/text_decoding.h"
 #include "daemon/build.h"
 #include "store/open.h"
 #include "transport/listen/address.h"
@@ -32,16 +33,11 @@ std::unexpected<Error> bad(std::string message) {
 
 // Parses "500ms", "15s", "2m" or "1h". The unit is required.
 Result<Duration> read_duration(std::string_view text) {
-  std::int64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  const std::string_view unit(end, text.data() + text.size());
-  const std::map<std::string_view, std::int64_t> units = {{"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}};
-  const auto factor = units.find(unit);
-  constexpr std::int64_t kMillisecondsMax = 365LL * 86'400'000;
-  if (error != std::errc{} || factor == units.end() || count < 0 || count > kMillisecondsMax / factor->second) {
+  const auto parsed = parse_duration(text, {.max = std::chrono::days{365}});
+  if (!parsed) {
     return bad("it must be a duration such as 500ms, 15s, 2m or 1h, at most a year");
   }
-  return Duration{count * factor->second};
+  return *parsed;
 }
 
 Result<std::size_t> read_count(std::string_view text, std::size_t min, std::size_t max) {
@@ -168,6 +164,8 @@ std::vector<Setting> settings() {
        duration([](Config& c) -> Duration& { return c.rounds.decline; })},
       {"timeout", "DURATION", "how long a party waits if its request has no timeout [30m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.wait_default; })},
+      {"presence-lease", "DURATION", "how long an instance may not report before it is considered silent [90s]", rules,
+       duration([](Config& c) -> Duration& { return c.rounds.presence_lease; }, Duration{1'000})},
       {"barrier-lease", "DURATION", "the same as --lease, for plain barriers [60s]", rules,
        duration([](Config& c) -> Duration& { return c.barriers.lease; }, Duration{100})},
       {"barrier-linger", "DURATION", "the same as --linger, for plain barriers [10m]", rules,
@@ -482,7 +480,7 @@ Result<void> read_tokens(Config& config) {
   };
   const auto bytes = read_file(config.token_file, "token file");
   if (!bytes) return std::unexpected(bytes.error());
-  const auto text = as_written(*bytes);
+  const auto text = decode_text(*bytes);
   if (!text) return unusable("the file " + text.error());
   const auto file = access::read_token_file(*text);
   if (!file) return unusable(file.error().message);

@@ -15,7 +15,7 @@
 #include "access/credentials.h"
 #include "base/name.h"
 #include "base/shell.h"
-#include "base/written.h"
+#include "base/text_decoding.h"
 #include "daemon/config.h"
 #include "daemon/file_update.h"
 
@@ -45,7 +45,7 @@ Result<std::vector<FileLine>> lines_in(const std::string& path) {
         ErrorCode::kInvalidArgument, "TOKEN_FILE",
         fmt::format("Cannot read the token file {}: {}.", printable(path, 200), std::system_category().message(errno)));
   }
-  const auto text = as_written(bytes.str());
+  const auto text = decode_text(bytes.str());
   if (!text) {
     return failure(ErrorCode::kInvalidArgument, "TOKEN_FILE",
                    fmt::format("The token file {} {}.", printable(path, 200), text.error()));

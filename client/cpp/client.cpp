@@ -355,6 +355,9 @@ Result<v1::ListPresencesResponse> Client::list_presences(const v1::ListPresences
 Result<v1::SetGateResponse> Client::set_gate(const v1::SetGateRequest& request, const Bound& bound) {
   return impl_->call<v1::SetGateResponse>(request, bound);
 }
+Result<v1::CheckReleaseResponse> Client::check_release(const v1::CheckReleaseRequest& request, const Bound& bound) {
+  return impl_->call<v1::CheckReleaseResponse>(request, bound);
+}
 Result<v1::ListDeedsResponse> Client::list_deeds(const v1::ListDeedsRequest& request, const Bound& bound) {
   return impl_->call<v1::ListDeedsResponse>(request, bound);
 }

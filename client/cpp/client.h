@@ -83,6 +83,7 @@ class Client {
   Result<v1::AttendResponse> attend(const v1::AttendRequest& request, const Bound& bound);
   Result<v1::ListPresencesResponse> list_presences(const v1::ListPresencesRequest& request, const Bound& bound);
   Result<v1::SetGateResponse> set_gate(const v1::SetGateRequest& request, const Bound& bound);
+  Result<v1::CheckReleaseResponse> check_release(const v1::CheckReleaseRequest& request, const Bound& bound);
 
   Result<v1::ListDeedsResponse> list_deeds(const v1::ListDeedsRequest& request, const Bound& bound);
 

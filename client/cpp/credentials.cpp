@@ -12,7 +12,7 @@
 #include <optional>
 #include <system_error>
 
-#include "base/written.h"
+#include "base/text_decoding.h"
 
 namespace syzygy {
 
@@ -56,7 +56,7 @@ Result<std::string> read_token(const std::string& file) {
   auto read = read_file(file, kMax);
   if (!read) return bad(read.error() + ". Set --token-file to the file that contains the bearer token.");
   if (read->size() > kMax) return bad("is larger than 8 KiB: it is not a bearer token.");
-  const auto text = as_written(*read);
+  const auto text = decode_text(*read);
   if (!text) return bad(text.error() + ".");
   // During a rotation the daemon's own file has two lines, and either token works.
   std::string token(only_line(*text));

@@ -142,7 +142,8 @@ WaitsFor waits_for(const v1::Target* view, const RoundId& id) {
 
   const auto& quorum = round->quorum();
   const auto needed = quorum.roster_size() > 0 ? static_cast<std::uint32_t>(quorum.roster_size()) : quorum.parties();
-  if (round->present() < needed || round->missing_size() > 0) {
+  // A prefix that has its quorum may be all that is waiting at the gate.
+  if (!round->gate().shut() && (round->present() < needed || round->missing_size() > 0)) {
     return round->diverged_size() > 0 || was_diverged(*view, *round) ? WaitsFor::kAgreement : WaitsFor::kParties;
   }
   const bool held = std::ranges::any_of(view->rounds(), [](const v1::Round& r) { return holds_target(r.state()); });
@@ -215,6 +216,27 @@ bool same_plan(const std::optional<v1::Plan>& a, const std::optional<v1::Plan>& 
   return stage_of(*a) == stage_of(*b) && a->opaque() == b->opaque() &&
          a->retry_when_applier_lost() == b->retry_when_applier_lost() &&
          std::ranges::equal(a->steps(), b->steps(), same_step);
+}
+
+std::optional<v1::Plan> offered_prefix(const v1::Target& view, const RoundId& id) {
+  const v1::Round* round = find_round(view, id);
+  if (round == nullptr || round->state() != v1::ROUND_STATE_SUPERSEDED || round->prefix() == 0 ||
+      std::cmp_greater_equal(round->prefix(), round->plan().steps_size())) {
+    return std::nullopt;
+  }
+  v1::Plan prefix = round->plan();
+  const auto length = static_cast<int>(round->prefix());
+  prefix.mutable_steps()->DeleteSubrange(length, prefix.steps_size() - length);
+  return prefix;
+}
+
+bool cut_to_prefix(std::optional<v1::Plan>& plan, const std::optional<v1::Plan>& prefix) {
+  if (!plan || !prefix || plan->steps_size() <= prefix->steps_size() ||
+      !std::equal(prefix->steps().begin(), prefix->steps().end(), plan->steps().begin(), same_step)) {
+    return false;
+  }
+  plan->mutable_steps()->DeleteSubrange(prefix->steps_size(), plan->steps_size() - prefix->steps_size());
+  return true;
 }
 
 }  // namespace syzygy

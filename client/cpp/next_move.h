@@ -95,4 +95,9 @@ const v1::Round* find_round(const v1::Target& view, const RoundId& round);  // n
 // The same plan as the daemon's canonical hash sees it.
 bool same_plan(const std::optional<v1::Plan>& a, const std::optional<v1::Plan>& b);
 
+// The first steps of the round's plan, if it was superseded so that they can be applied alone.
+std::optional<v1::Plan> offered_prefix(const v1::Target& view, const RoundId& round);
+// Shortens `plan` to `prefix` if it starts with those steps and has more. Returns whether it did.
+bool cut_to_prefix(std::optional<v1::Plan>& plan, const std::optional<v1::Plan>& prefix);
+
 }  // namespace syzygy

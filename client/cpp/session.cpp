@@ -167,7 +167,7 @@ std::optional<Happening> Session::Impl::tell_news() {
 
 std::optional<Happening> Session::Impl::read_and_prepare() {
   const BootTime now = BootClock::now();
-  if (now >= deadline_) return deadline_reached(view());
+  if (now >= join_deadline()) return deadline_reached(view());
   if (now < join_at_) return std::nullopt;
   auto read = options_.read_pending(cause_);
   if (!read) {
@@ -175,6 +175,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
     return PendingFailed{std::move(read.error())};
   }
   pending_ = *std::move(read);
+  if (!cut_to_prefix(pending_.plan, prefix_)) prefix_.reset();
 
   join_ = v1::JoinRequest();
   *join_.mutable_request() = next_request();
@@ -183,12 +184,15 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
   if (pending_.plan) *join_.mutable_plan() = *pending_.plan;
   if (options_.quorum) *join_.mutable_quorum() = *options_.quorum;
   // The daemon's timeout must not end before this one: the round would expire and be joined again.
-  *join_.mutable_timeout() = proto_of(std::max(deadline_ - BootClock::now(), Duration{1}));
+  *join_.mutable_timeout() = proto_of(std::max(join_deadline() - BootClock::now(), Duration{1}));
   if (options_.lease.count() > 0) *join_.mutable_lease() = proto_of(options_.lease);
   join_.set_voter_only(options_.voter_only || behind_);
   join_.set_fail_on_divergence(options_.fail_on_divergence);
   join_.set_again(options_.again);
   join_.set_unattended(options_.unattended);
+  join_.set_accepts_prefix(options_.accepts_prefix);
+  join_.set_pre_deploy(options_.pre_deploy);
+  if (pending_.manifest) *join_.mutable_manifest() = *pending_.manifest;
   if (options_.vote_for.count() > 0) *join_.mutable_vote_for() = proto_of(options_.vote_for);
   if (options_.hold.count() > 0) *join_.mutable_hold() = proto_of(options_.hold);
   join_.set_checked(pending_.checked || !looked_after_.empty());
@@ -214,8 +218,8 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
 
 BootTime Session::Impl::join_until() const {
   // With nothing pending, the result is immediate even if no daemon records the visit.
-  if (!pending_.plan) return std::min(deadline_, plus(join_began_, options_.leave_bound));
-  if (ever_joined_) return deadline_;
+  if (!pending_.plan) return std::min(join_deadline(), plus(join_began_, options_.leave_bound));
+  if (ever_joined_) return join_deadline();
   return std::min(deadline_, plus(join_began_, client_->options().connect_timeout));
 }
 
@@ -407,6 +411,7 @@ std::optional<Happening> Session::Impl::reread() {
   reread_last_ = BootClock::now();
   reread_at_ = plus(reread_last_, options_.reread_every);
   if (!read) return RereadFailed{std::move(read.error())};
+  cut_to_prefix(read->plan, prefix_);
   if (same_plan(read->plan, pending_.plan) && same_database(*read, pending_)) return std::nullopt;
   // Unless it leaves first, the daemon would count this process in two rounds. So it stays, and retries soon.
   if (!say_goodbye("the pending migrations have changed")) {
@@ -448,8 +453,19 @@ std::optional<Happening> Session::Impl::follow(const View& view, const moves::Fi
   }
 }
 
-std::optional<Happening> Session::Impl::follow(const View&, const moves::Rejoin&) {
-  if (phase_ == Phase::kMember) join_again();
+std::optional<Happening> Session::Impl::follow(const View& view, const moves::Rejoin&) {
+  if (phase_ != Phase::kMember) return std::nullopt;
+  RoundId round;
+  {
+    const std::lock_guard lock(mutex_);
+    round = self_.round;
+  }
+  if (auto prefix = options_.accepts_prefix ? offered_prefix(*view, round) : std::nullopt) {
+    change_prefix(std::move(prefix));
+  } else {
+    prefix_.reset();
+    join_again();
+  }
   return std::nullopt;
 }
 
@@ -478,7 +494,7 @@ bool Session::Impl::has_to_look(const View& view, const RoundId& id) const {
 
 std::optional<Happening> Session::Impl::told(Ending ending, const View& view, const RoundId& round,
                                              std::string warning) {
-  if (!has_to_look(view, round)) return finish(ending, view, round, std::move(warning));
+  if (!has_to_look(view, round)) return succeeded(ending, view, round, std::move(warning));
   told_ = {ending, view, round, std::move(warning)};
   left_before_look_ = phase_ == Phase::kLeft;
   phase_ = Phase::kLook;
@@ -492,7 +508,7 @@ std::optional<Happening> Session::Impl::look() {
   const BootTime now = BootClock::now();
   if (now < look_at_) return std::nullopt;
   const auto arrival = options_.look(*pending_.plan);
-  if (arrival && arrival->missing.empty()) return finish(told_.ending, told_.view, told_.round, told_.warning);
+  if (arrival && arrival->missing.empty()) return succeeded(told_.ending, told_.view, told_.round, told_.warning);
   const bool may_change = arrival ? arrival->standby : arrival.error().code == ErrorCode::kUnavailable;
   if (may_change && !stop_wanted() && BootClock::now() < look_until_) {
     look_at_ = plus(BootClock::now(), look_backoff_.pause(chance()));
@@ -518,6 +534,27 @@ std::optional<Happening> Session::Impl::lacking(const Arrival& arrival) {
   return std::nullopt;
 }
 
+// The success of a prefix does not end the session: the remaining steps decide the result.
+std::optional<Happening> Session::Impl::succeeded(Ending ending, const View& view, const RoundId& round,
+                                                  std::string warning) {
+  if (!prefix_) return finish(ending, view, round, std::move(warning));
+  if (phase_ == Phase::kLeft || (phase_ == Phase::kLook && left_before_look_)) {
+    return Stopped{stop_wanted() ? stop_->signal() : 0, left_told_};
+  }
+  queue_.emplace_back(Notice{"the migrations up to " + prefix_->steps().rbegin()->id() +
+                             " are applied; the later ones are still pending"});
+  change_prefix(std::nullopt);
+  return std::nullopt;
+}
+
+void Session::Impl::change_prefix(std::optional<v1::Plan> prefix) {
+  constexpr Duration kRejoinWithin{10'000};
+  // A prefix that is offered after the deadline gets no time, or offers could prolong the session without end.
+  if (!prefix || BootClock::now() < deadline_) may_rejoin_until_ = plus(BootClock::now(), kRejoinWithin);
+  prefix_ = std::move(prefix);
+  join_again();
+}
+
 void Session::Impl::join_again() {
   {
     const std::lock_guard lock(mutex_);
@@ -537,7 +574,7 @@ void Session::Impl::join_again() {
 BootTime Session::Impl::due() const {
   switch (phase_) {
     case Phase::kRead:
-      return std::min(join_at_, deadline_);
+      return std::min(join_at_, join_deadline());
     case Phase::kJoin:
       return join_flight_ ? BootTime::max() : join_at_;
     case Phase::kLook:

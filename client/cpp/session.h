@@ -33,9 +33,10 @@ namespace syzygy {
 // What the caller read in its target, in one snapshot. No plan: nothing is pending.
 struct Pending {
   std::optional<v1::Plan> plan;
-  std::optional<v1::Binding> binding;    // absent: the caller has no database
-  std::optional<v1::Snapshot> snapshot;  // absent likewise
-  bool checked = false;                  // the caller has verified that its opaque plan is pending
+  std::optional<v1::Binding> binding;         // absent: the caller has no database
+  std::optional<v1::Snapshot> snapshot;       // absent likewise
+  bool checked = false;                       // the caller has verified that its opaque plan is pending
+  std::optional<v1::Manifest> manifest = {};  // all migrations of the release; absent for a revert
 };
 
 // Whether the caller's database contains a plan that the daemon reports as applied.
@@ -76,6 +77,10 @@ struct SessionOptions {
   std::function<Result<Arrival>(const v1::Plan&)> look;
   Duration look_patience{15'000};  // how long to retry an unreachable database or a lagging standby
   bool unattended = false;         // the release gate stays closed while it cannot see the previous release
+  // The caller can apply a prefix of its pending steps. If the daemon lets only a prefix pass, the session joins with
+  // it, and with the rest after it has succeeded.
+  bool accepts_prefix = false;
+  bool pre_deploy = false;  // only pre-deploy steps were requested
 };
 
 namespace happening {

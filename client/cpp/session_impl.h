@@ -5,6 +5,7 @@
 // call to the daemon.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <memory>
@@ -88,6 +89,9 @@ class Session::Impl {
   bool cancel_join();
   void end_membership();
   void join_again();
+  void change_prefix(std::optional<v1::Plan> prefix);
+  std::optional<Happening> succeeded(Ending ending, const View& view, const RoundId& round, std::string warning);
+  [[nodiscard]] BootTime join_deadline() const { return std::max(deadline_, may_rejoin_until_); }
   v1::RequestId next_request();
   BootTime due() const;  // when the caller's thread has something to do by itself
   bool busy() const {    // claiming or running, so the timeout is suspended
@@ -139,6 +143,8 @@ class Session::Impl {
   bool report_lost_ = false;  // a run's report was not delivered, so close() must not leave in its place
   std::optional<std::uint64_t> to_acknowledge_;
   Pending pending_;
+  std::optional<v1::Plan> prefix_;  // set while `pending_` has only these first steps of what is pending
+  BootTime may_rejoin_until_{};     // around a prefix, one more join is allowed even after the deadline
   v1::JoinRequest join_;
   std::shared_ptr<Flight<v1::JoinResponse>> join_flight_;
   BootTime join_began_{};  // connect timeout counts from here

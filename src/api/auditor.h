@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "access/deed.h"
+#include "access/audit_entry.h"
 #include "base/result.h"
 
 namespace syzygy::api {
@@ -17,15 +17,15 @@ class Auditor {
   // Makes the entry durable (its sequence, time and hash are filled in), then says which it became. Never blocks;
   // `done` is called exactly once, on a thread of its own or at once, and may be empty.
   using Recorded = std::function<void(Result<std::uint64_t>)>;
-  virtual void record(access::Deed deed, Recorded done) = 0;
+  virtual void record(access::AuditEntry entry, Recorded done) = 0;
 
-  struct Deeds {
-    std::vector<access::Deed> entries;
+  struct Page {
+    std::vector<access::AuditEntry> entries;
     std::uint64_t last = 0;  // the newest of the log
     std::string hash;        // of that one
   };
   // Oldest first. Blocks on the store.
-  virtual Result<Deeds> read(std::uint64_t after, std::size_t limit) = 0;
+  virtual Result<Page> read(std::uint64_t after, std::size_t limit) = 0;
 };
 
 }  // namespace syzygy::api

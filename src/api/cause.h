@@ -1,7 +1,7 @@
-// cause.h - why a target stands where it stands, and what to type: the one place where these words are made.
+// cause.h - why a target is in its state, and what to do next.
 //
-// List, status, dashboard, log and pipelines all show them. Pure: a function of the record alone, so without times of
-// day in the words; those are fields.
+// Lists, status, the dashboard, logs and pipelines all show this text. Pure: a function of the record alone, so times
+// of day are fields, never part of the text.
 #pragma once
 
 #include <optional>
@@ -19,6 +19,7 @@ enum class Attention : std::uint8_t { kNeedsSomebody = 1, kWaits = 2, kWorks = 3
 struct NextCommand {
   std::string command;
   std::string does;
+  std::vector<std::string> arguments = {};  // of a syzygy command, unquoted
 };
 
 struct Lock {
@@ -31,7 +32,7 @@ struct Cause {
   std::string text;
   std::vector<std::string> counts;
   std::vector<NextCommand> next;
-  RoundId round;  // empty: it speaks of the target
+  RoundId round;  // empty: the cause is about the target
   std::optional<round::State> state;
   std::vector<PartyName> here;
   std::vector<PartyName> missing;
@@ -43,14 +44,14 @@ struct Cause {
   std::optional<Lock> lock;
 };
 
-// The round that matters most: the one that holds the target, else of those where somebody waits the one nearest to its
-// quorum, else what ended last (round/past.h). nullptr: there never was one.
+// The round to show first: the one that holds the target, else the gathering round with the most parties, else the last
+// that ended (round/past.h). nullptr if there has been none.
 const round::Round* foremost(const round::Record& record);
 
 Cause cause_of(const round::Record& record, const round::Round& r);
 Cause cause_of(const round::Record& record, bool frozen = false);
 
-// Who ran it last; where nobody did, who found its outcome.
+// The party that last ran the round or, if none did, that determined its outcome.
 PartyName ran_by(const round::Round& r);
 
 }  // namespace syzygy::api

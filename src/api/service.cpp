@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdlib>
 #include <utility>
 
-#include "api/deeds.h"
+#include "api/audit_entries.h"
 #include "api/redaction.h"
 #include "base/name.h"
 
@@ -55,6 +56,12 @@ void redact(round::Command& command) {
   if (auto* progress = std::get_if<round::Progressed>(&command)) progress->note = redact_note(progress->note);
 }
 
+// Whether repeating the report cannot help, unlike after an outage of the store.
+bool is_rejection(const Error& error) {
+  return error.code == ErrorCode::kUnauthenticated || error.code == ErrorCode::kPermissionDenied ||
+         error.code == ErrorCode::kInvalidArgument || error.reason == "PRESENCES_LIMIT";
+}
+
 bool sees(const Caller& caller, std::string_view name) { return !caller.identity || caller.identity->sees(name); }
 
 }  // namespace
@@ -64,31 +71,76 @@ void Service::submit(const Caller& caller, const std::string& target, round::Com
   const TargetName name{target};
   redact(command);
   auto ok = authorise(caller, call_of(command), target);
-  std::optional<access::Deed> deed = deed_of(caller, target, command);  // with the actor as given
+  std::optional<access::AuditEntry> entry = audit_entry_of(caller, target, command);  // with the actor as given
   if (ok) sign(caller, command);
   if (ok) ok = check(name, command, engine_.options().rounds);
+  if (const auto* attend = std::get_if<round::Attend>(&command); attend != nullptr && !attend->ended) {
+    done = [this, target, party = attend->party.value, done = std::move(done)](Result<engine::TargetAnswer> answer) {
+      const Error* error = !answer ? &answer.error() : answer->reply.error ? &*answer->reply.error : nullptr;
+      if (error != nullptr && is_rejection(*error)) note_rejected_report(target, party);
+      done(std::move(answer));
+    };
+  }
   if (!ok) return done(std::unexpected(std::move(ok.error())));
+  if (const std::optional<access::AuditEntry> vote =
+          auditor_ != nullptr ? vote_of(caller, target, command) : std::nullopt) {
+    // Written afterwards and only if it changed something, because scheduled runs repeat their vote all day.
+    done = [this, vote = *vote, done = std::move(done)](Result<engine::TargetAnswer> answer) {
+      if (!answer || !answer->reply.vote_changed) return done(std::move(answer));
+      auditor_->record(vote, [done, answer = std::move(answer)](const auto&) { done(answer); });
+    };
+  }
   if (auto* join = std::get_if<round::Join>(&command)) {
     join->fresh_round = fresh_round();
     if (auto told = broken_glass(caller, target, *join); told && auditor_ != nullptr) {
       auditor_->record(*std::move(told), {});
     }
   }
-  if (!deed || auditor_ == nullptr) return engine_.submit(name, std::move(command), std::move(done));
-  auditor_->record(*deed, [this, name, deed = *deed, command = std::move(command),
-                           done = std::move(done)](Result<std::uint64_t> asked) mutable {
+  if (!entry || auditor_ == nullptr) return engine_.submit(name, std::move(command), std::move(done));
+  auditor_->record(*entry, [this, name, entry = *entry, command = std::move(command),
+                            done = std::move(done)](Result<std::uint64_t> asked) mutable {
     if (!asked) return done(std::unexpected(std::move(asked.error())));
-    deed.answers = *asked;
+    entry.answers = *asked;
     engine_.submit(name, std::move(command),
-                   [this, deed = std::move(deed), done = std::move(done)](Result<engine::TargetAnswer> answer) {
-                     access::Deed end = answer_to(deed, answer);
+                   [this, entry = std::move(entry), done = std::move(done)](Result<engine::TargetAnswer> answer) {
+                     access::AuditEntry end = answer_to(entry, answer);
                      auditor_->record(std::move(end),
                                       [done, answer = std::move(answer)](const auto&) { done(answer); });
                    });
   });
 }
 
-Result<Auditor::Deeds> Service::deeds(const Caller& caller, std::uint64_t after, std::size_t limit) {
+void Service::note_rejected_report(const std::string& target, const std::string& party) {
+  if (!check_target(target) || !check_name("party", party)) return;
+  if (!rejections_.admit(std::chrono::steady_clock::now())) return;
+  engine_.submit(TargetName{target}, round::RejectedReport{PartyName{party}}, [](const auto&) {});
+}
+
+void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round::Compatibility> done) {
+  auto ok = authorise(caller, access::Call::kRead, query.target);
+  if (ok && query.manifest) ok = check_manifest(*query.manifest);
+  if (ok && (!query.manifest || !query.release.empty())) ok = check_name("release", query.release.value);
+  if (!ok) return done(std::unexpected(std::move(ok.error())));
+  if (query.record && query.manifest && !query.release.empty() &&
+      authorise(caller, access::Call::kTakePart, query.target)) {
+    return submit(caller, query.target, round::RegisterRelease{query.release, *std::move(query.manifest)},
+                  [release = query.release, done = std::move(done)](Result<engine::TargetAnswer> answer) {
+                    if (!answer) return done(std::unexpected(std::move(answer.error())));
+                    if (answer->reply.error) return done(std::unexpected(*answer->reply.error));
+                    done(round::compatibility(answer->state->record, release));
+                  });
+  }
+  const std::string target = query.target;
+  get(caller, target, "", Revision{}, Duration{0},
+      [query = std::move(query), done = std::move(done)](Result<engine::TargetStatePtr> state) {
+        if (!state) return done(std::unexpected(std::move(state.error())));
+        const round::Record& record = (*state)->record;
+        done(query.manifest ? round::compatibility(record, *query.manifest)
+                            : round::compatibility(record, query.release));
+      });
+}
+
+Result<Auditor::Page> Service::audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit) {
   // The chain is whole or nothing: it is for those who see every target.
   if (auto ok = authorise(caller, access::Call::kReadAudit, "*"); !ok) return std::unexpected(std::move(ok.error()));
   if (auditor_ == nullptr) return failure(ErrorCode::kNotFound, "AUDIT_MISSING", "This daemon keeps no audit log.");

@@ -10,13 +10,16 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "access/identity.h"
 #include "api/auditor.h"
+#include "api/rate_limit.h"
 #include "api/validation.h"
 #include "engine/engine.h"
+#include "round/compatibility.h"
 
 namespace syzygy::api {
 
@@ -34,6 +37,14 @@ inline constexpr std::size_t kPageSizeMax = 1'000;
 template <class T>
 using Done = std::function<void(Result<T>)>;
 
+// Asks whether a release can run on a target's schema. It needs a release, a manifest, or both.
+struct ReleaseQuery {
+  std::string target;
+  ReleaseName release;
+  std::optional<round::Manifest> manifest;
+  bool record = false;  // also register the manifest for the release, if the caller may take part
+};
+
 class Service {
  public:
   // Both must outlive it.
@@ -42,6 +53,11 @@ class Service {
   // Every mutating command of round/command.h. A Join's fresh_round is filled in here, and row data is removed
   // (redaction.h).
   void submit(const Caller& caller, const std::string& target, round::Command command, Done<engine::TargetAnswer> done);
+
+  void check_release(const Caller& caller, ReleaseQuery query, Done<round::Compatibility> done);
+  // Records that an instance's report was refused, so that the release gate does not take its party for clear. The
+  // names may come from an unauthenticated caller. submit() calls this itself.
+  void note_rejected_report(const std::string& target, const std::string& party);
 
   // With a wait of 0: the present state. Else the answer once the target has moved beyond (epoch, after).
   engine::WaitId get(const Caller& caller, const std::string& target, const std::string& epoch, Revision after,
@@ -67,7 +83,7 @@ class Service {
                                             std::size_t limit);
 
   // The audit log from `after` on, oldest first; a limit as in list(). kNotFound AUDIT_MISSING without an auditor.
-  Result<Auditor::Deeds> deeds(const Caller& caller, std::uint64_t after, std::size_t limit);
+  Result<Auditor::Page> audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit);
 
   // The caller of a pending get() or barrier() is gone: its `done` gets kCancelled, unless it was called already.
   void cancel(engine::WaitId wait) { engine_.cancel(wait); }
@@ -77,7 +93,10 @@ class Service {
   [[nodiscard]] engine::Stats stats() const { return engine_.stats(); }
 
  private:
+  static constexpr std::size_t kRejectionsPerSecond = 50;  // each may cost a read of the store
+
   engine::Engine& engine_;
+  RateLimit rejections_{kRejectionsPerSecond};
   Auditor* auditor_;
 };
 

@@ -111,7 +111,29 @@ Checked binding(const std::string& field, round::Binding& value) {
   return {};
 }
 
+Checked listed_steps(const std::string& field, const std::vector<round::ListedStep>& steps) {
+  for (const round::ListedStep& step : steps) {
+    if (auto ok = name(field, "step", step.id.value); !ok) return ok;
+    const bool hexadecimal = step.checksum.find_first_not_of("0123456789abcdef") == std::string::npos;
+    if (!step.checksum.empty() && (!hexadecimal || step.checksum.size() < round::kChecksumDigits)) {
+      return refuse("FIELD_INVALID", field,
+                    "the checksum of step " + printable(step.id.value) + " in " + field +
+                        " must be empty, or at least " + std::to_string(round::kChecksumDigits) +
+                        " lowercase hexadecimal digits");
+    }
+  }
+  return {};
+}
+
+Checked manifest(const round::Manifest& value) {
+  if (auto ok = optional_name("manifest.floor", "step", value.floor.value); !ok) return ok;
+  return listed_steps("manifest.steps", value.steps);
+}
+
 Checked snapshot(round::Snapshot& value) {
+  if (value.applied) {
+    if (auto ok = listed_steps("snapshot.applied.steps", *value.applied); !ok) return ok;
+  }
   if (value.recent.size() > kSnapshotStepsMax) {
     return refuse("FIELD_INVALID", "snapshot.recent",
                   "snapshot.recent has " + std::to_string(value.recent.size()) + " steps; send the newest " +
@@ -202,6 +224,9 @@ struct Checker {
     if (c.snapshot) {
       if (auto ok = snapshot(*c.snapshot); !ok) return ok;
     }
+    if (c.manifest) {
+      if (auto ok = manifest(*c.manifest); !ok) return ok;
+    }
     c.host = clean_text(c.host, kLabelBytesMax);
     c.client_version = clean_text(c.client_version, kLabelBytesMax);
     if (auto ok = memory(target, c.memory); !ok) return ok;
@@ -238,9 +263,19 @@ struct Checker {
   }
   Checked operator()(round::SetGate& c) const {
     if (auto ok = request(c.request); !ok) return ok;
-    if (!c.mode && !c.open && !c.confirm_unreported && c.confirm_gone.empty() && c.forget.empty() && c.exempt.empty()) {
+    const bool names_one = !c.confirm_gone.empty() || !c.forget.empty() || !c.exempt.empty() || !c.compatible.empty();
+    if (!c.mode && !c.open && !c.close && !c.pause && !c.expire_after && !c.confirm_unreported && !names_one) {
       return refuse("FIELD_MISSING", "mode",
-                    "nothing to set: give a mode, open, confirm_gone, confirm_unreported, forget or exempt");
+                    "nothing to set: give one of mode, open, close, pause, resume, expire_after, compatible, "
+                    "confirm_gone, confirm_unreported, forget and exempt");
+    }
+    if (auto ok = optional_name("compatible", "release", c.compatible); !ok) return ok;
+    if (c.compatible == "*") {
+      return refuse("FIELD_INVALID", "compatible",
+                    "the pattern * would match every release; give a name, or a prefix such as 'report-*'");
+    }
+    if (c.expire_after) {
+      if (auto ok = duration("expire_after", *c.expire_after, Duration{0}, kExcuseMax); !ok) return ok;
     }
     if (auto ok = optional_name("confirm_gone", "instance", c.confirm_gone); !ok) return ok;
     if (auto ok = optional_name("forget", "party", c.forget.value); !ok) return ok;
@@ -248,6 +283,10 @@ struct Checker {
     if (auto ok = duration("exempt_for", c.exempt_for, Duration{0}, kExcuseMax); !ok) return ok;
     actor_given(c.actor);
     return reason_given(c.reason, "what is said about the release gate");
+  }
+  Checked operator()(round::RegisterRelease& c) const {
+    if (auto ok = name("release", "release", c.release.value); !ok) return ok;
+    return manifest(c.manifest);
   }
   static Checked instance(const std::string& field, const std::string& id) {
     if (id.size() > kInstanceBytesMax) {
@@ -317,7 +356,7 @@ struct Checker {
   }
   Checked operator()(round::SetTarget& c) const {
     if (auto ok = request(c.request); !ok) return ok;
-    if (!c.change_pin && !c.excuse && !c.rebind) {
+    if (!c.change_pin && !c.excuse && !c.rebind && !c.archive) {
       return refuse("FIELD_MISSING", "pin", "nothing to set: give a pin, an excuse or a binding");
     }
     if (c.pin) {
@@ -338,6 +377,7 @@ struct Checker {
   }
   Checked operator()(round::Tick&) const { return not_a_request(); }
   Checked operator()(round::Grace&) const { return not_a_request(); }
+  Checked operator()(round::RejectedReport&) const { return not_a_request(); }
   Checked operator()(round::Remind&) const { return not_a_request(); }
 
   static Checked not_a_request() {
@@ -392,6 +432,8 @@ std::string clean_text(std::string_view text, std::size_t bytes_max) { return cl
 std::string clean_lines(std::string_view text, std::size_t bytes_max) { return clean(text, bytes_max, true); }
 
 Result<void> check_target(std::string_view target) { return name("target", "target", target); }
+
+Result<void> check_manifest(const round::Manifest& value) { return manifest(value); }
 
 Result<void> check(const TargetName& target, round::Command& command, const round::Settings& settings) {
   if (auto ok = check_target(target.value); !ok) return ok;

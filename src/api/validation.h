@@ -34,6 +34,7 @@ std::string clean_text(std::string_view text, std::size_t bytes_max);
 std::string clean_lines(std::string_view text, std::size_t bytes_max);
 
 Result<void> check_target(std::string_view name);
+Result<void> check_manifest(const round::Manifest& manifest);
 
 // Checks `command` and cleans its texts. Commands that only the engine gives (Tick, Grace) are refused.
 Result<void> check(const TargetName& target, round::Command& command, const round::Settings& settings);

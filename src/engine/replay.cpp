@@ -55,8 +55,9 @@ std::unexpected<Error> corrupt() {
 
 std::string_view name_of(const round::Command& command) {
   static constexpr std::string_view kNames[] = {
-      "Join",          "Renew",     "Confirm", "Progressed", "Report", "Leave", "SeverRound", "ResolveBegin",
-      "ResolveFinish", "SetTarget", "Tick",    "Grace",      "Remind", "Vote",  "Attend",     "SetGate"};
+      "Join",         "Renew",         "Confirm",         "Progressed",    "Report", "Leave",  "SeverRound",
+      "ResolveBegin", "ResolveFinish", "SetTarget",       "Tick",          "Grace",  "Remind", "Vote",
+      "Attend",       "SetGate",       "RegisterRelease", "RejectedReport"};
   static_assert(std::size(kNames) == std::variant_size_v<round::Command>);
   return kNames[command.index()];
 }

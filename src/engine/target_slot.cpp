@@ -20,7 +20,7 @@ std::string milestone_of(round::State state) { return std::string(round::to_stri
 }  // namespace
 
 bool TargetMachine::has_leases(const Record& record) {
-  return !record.guests.empty() ||
+  return !record.guests.empty() || record.gate.expire_after.count() > 0 ||
          std::ranges::any_of(record.rounds, [](const round::Round& r) { return !round::is_final(r.state); });
 }
 

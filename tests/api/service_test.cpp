@@ -69,20 +69,20 @@ TEST(Service, AStrangerIsToldNothingByAnyCall) {
 // Keeps what is recorded, in this process.
 class Notebook final : public Auditor {
  public:
-  void record(access::Deed deed, Recorded done) override {
+  void record(access::AuditEntry deed, Recorded done) override {
     const std::lock_guard lock(mutex_);
     deeds_.push_back(std::move(deed));
     const std::uint64_t sequence = deeds_.back().sequence = deeds_.size();
     if (done) done(sequence);
   }
-  Result<Deeds> read(std::uint64_t /*after*/, std::size_t /*limit*/) override {
+  Result<Page> read(std::uint64_t /*after*/, std::size_t /*limit*/) override {
     const std::lock_guard lock(mutex_);
-    return Deeds{deeds_, deeds_.size(), ""};
+    return Page{deeds_, deeds_.size(), ""};
   }
 
  private:
   std::mutex mutex_;
-  std::vector<access::Deed> deeds_;
+  std::vector<access::AuditEntry> deeds_;
 };
 
 Caller known(access::Role role, std::vector<std::string> targets) {
@@ -150,9 +150,9 @@ TEST(Service, WhatAnOperatorDoesIsWrittenDownBeforeAndAfter) {
   EXPECT_EQ(log[3].answers, 3U);
   const auto events = w.service.events(alice, "orders", {}, 100);
   EXPECT_TRUE(std::ranges::any_of(*events, [](const round::Event& e) { return e.text.contains("alice (root@host)"); }));
-  EXPECT_EQ(w.service.deeds(alice, 0, 0).error().reason, "ROLE_MISSING");
-  EXPECT_EQ(w.service.deeds(known(access::Role::kAdmin, {"orders"}), 0, 0).error().reason, "TARGET_FOREIGN");
-  EXPECT_EQ(w.service.deeds(known(access::Role::kAdmin, {"*"}), 0, 0)->entries.size(), 4U);
+  EXPECT_EQ(w.service.audit_entries(alice, 0, 0).error().reason, "ROLE_MISSING");
+  EXPECT_EQ(w.service.audit_entries(known(access::Role::kAdmin, {"orders"}), 0, 0).error().reason, "TARGET_FOREIGN");
+  EXPECT_EQ(w.service.audit_entries(known(access::Role::kAdmin, {"*"}), 0, 0)->entries.size(), 4U);
 }
 
 TEST(Service, BadInputDoesNotReachTheEngine) {

@@ -12,8 +12,8 @@
 namespace syzygy::daemon {
 namespace {
 
-access::Deed asked(const std::string& what, const std::string& detail = {}) {
-  access::Deed deed;
+access::AuditEntry asked(const std::string& what, const std::string& detail = {}) {
+  access::AuditEntry deed;
   deed.what = what;
   deed.target = "orders";
   deed.identity = "alice";
@@ -21,7 +21,7 @@ access::Deed asked(const std::string& what, const std::string& detail = {}) {
   return deed;
 }
 
-std::uint64_t record(AuditLog& log, access::Deed deed) {
+std::uint64_t record(AuditLog& log, access::AuditEntry deed) {
   std::promise<std::uint64_t> sequence;
   log.record(std::move(deed), [&](const Result<std::uint64_t>& done) { sequence.set_value(done.value_or(999)); });
   return sequence.get_future().get();
@@ -31,7 +31,7 @@ std::uint64_t record(AuditLog& log, access::Deed deed) {
 std::string checked(AuditLog& log) {
   access::ChainCheck chain;
   const auto all = log.read(0, 1'000);
-  for (const access::Deed& deed : all->entries) {
+  for (const access::AuditEntry& deed : all->entries) {
     if (std::string wrong = chain.next(deed); !wrong.empty()) return wrong;
   }
   return chain.end(all->last, all->hash);
@@ -87,7 +87,7 @@ TEST(AuditLog, AChangeAndAMissingEndShow) {
       if (row.revision > up_to || row.revision == left_out) continue;
       change.history.push_back(row);
       if (row.revision != changed) continue;
-      auto deed = access::decode_deed(row.bytes);
+      auto deed = access::decode_audit_entry(row.bytes);
       deed->identity = "bob";
       change.history.back().bytes = access::encode(*deed);
     }

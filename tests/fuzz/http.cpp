@@ -10,6 +10,7 @@
 
 #include "api/validation.h"
 #include "base/name.h"
+#include "base/percent.h"
 #include "round/codec.h"
 #include "round/command.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -166,8 +167,8 @@ SYZYGY_FUZZ_TARGET(route) {
   static constexpr std::array<std::string_view, 5> kMethods = {"GET", "POST", "HEAD", "OPTIONS", "DELETE"};
   const std::string_view method = kMethods[choices.byte() % kMethods.size()];
   const std::string_view target = choices.rest();
-  if (const auto decoded = http::percent_decode(target, false)) {
-    require(http::percent_decode(encoded(*decoded), false) == decoded, "what is decoded can be encoded", target);
+  if (const auto decoded = syzygy::percent_decode(target, false)) {
+    require(syzygy::percent_decode(encoded(*decoded), false) == decoded, "what is decoded can be encoded", target);
   }
   const auto found = http::match(method, target);
   if (!found) return require_problem(found.error());

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <map>
 
-#include "access/deed.h"
+#include "access/audit_entry.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
@@ -17,36 +17,36 @@
 namespace syzygy::cli {
 namespace {
 
-constexpr std::uint32_t kDeedsPage = 1'000;
+constexpr std::uint32_t kAuditPageSize = 1'000;
 
-access::Deed deed_from(const v1::Deed& from) {
-  access::Deed deed;
-  deed.sequence = from.sequence();
-  deed.before = from.before();
-  deed.at = Instant{from.at().seconds() * 1'000 + from.at().nanos() / 1'000'000};
-  deed.what = from.what();
-  deed.identity = from.identity();
-  deed.address = from.address();
-  deed.actor = from.actor();
-  deed.target = from.target();
-  deed.reason = from.reason();
-  deed.detail = from.detail();
-  deed.revision = from.revision();
-  deed.answers = from.answers();
-  return deed;
+access::AuditEntry audit_entry_from(const v1::Deed& from) {
+  access::AuditEntry entry;
+  entry.sequence = from.sequence();
+  entry.before = from.before();
+  entry.at = Instant{from.at().seconds() * 1'000 + from.at().nanos() / 1'000'000};
+  entry.what = from.what();
+  entry.identity = from.identity();
+  entry.address = from.address();
+  entry.actor = from.actor();
+  entry.target = from.target();
+  entry.reason = from.reason();
+  entry.detail = from.detail();
+  entry.revision = from.revision();
+  entry.answers = from.answers();
+  return entry;
 }
 
 // "alice (given: root@build-7) from 10.0.0.7:50312"
-std::string deed_author(const v1::Deed& deed) {
-  std::string text = deed.identity().empty() ? "anonymous" : legible(deed.identity());
-  if (!deed.actor().empty()) text += " (given: " + legible(deed.actor()) + ")";
-  if (!deed.address().empty()) text += " from " + legible(deed.address());
+std::string audit_entry_author(const v1::Deed& entry) {
+  std::string text = entry.identity().empty() ? "anonymous" : legible(entry.identity());
+  if (!entry.actor().empty()) text += " (given: " + legible(entry.actor()) + ")";
+  if (!entry.address().empty()) text += " from " + legible(entry.address());
   return text;
 }
 
-std::string deed_end(const v1::Deed& deed, const v1::Deed* answer) {
-  if (deed.what() == "break-glass") return {};
-  if (answer == nullptr) return "; outcome unknown: see syzygy history --target " + for_shell(legible(deed.target()));
+std::string audit_entry_end(const v1::Deed& entry, const v1::Deed* answer) {
+  if (entry.what() == "break-glass") return {};
+  if (answer == nullptr) return "; outcome unknown: see syzygy history --target " + for_shell(legible(entry.target()));
   if (answer->what() == "refused") return "; refused: " + legible(answer->reason());
   return answer->revision() == 0 ? "; done" : fmt::format("; done, revision {}", answer->revision());
 }
@@ -67,15 +67,15 @@ int run_command(const Context& context, const AuditArgs& args) {
   std::string wrong;
   std::vector<v1::Deed> entries;
   v1::ListDeedsRequest request;
-  request.set_page_size(kDeedsPage);
+  request.set_page_size(kAuditPageSize);
   for (;;) {
     const auto page =
         client->list_deeds(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
     if (!page) return fail(context, page.error());
-    for (const v1::Deed& deed : page->entries()) {
-      if (std::string found = chain.next(deed_from(deed)); wrong.empty()) wrong = std::move(found);
-      request.set_after(deed.sequence());
-      if (!args.verify) entries.push_back(deed);
+    for (const v1::Deed& entry : page->entries()) {
+      if (std::string found = chain.next(audit_entry_from(entry)); wrong.empty()) wrong = std::move(found);
+      request.set_after(entry.sequence());
+      if (!args.verify) entries.push_back(entry);
     }
     if (page->entries_size() > 0 && request.after() < page->last()) continue;
     if (wrong.empty()) wrong = chain.end(page->last(), page->hash());
@@ -92,22 +92,23 @@ int run_command(const Context& context, const AuditArgs& args) {
     return kExitOk;
   }
   std::map<std::uint64_t, const v1::Deed*> answers;
-  for (const v1::Deed& deed : entries) {
-    if (deed.answers() != 0) answers[deed.answers()] = &deed;
+  for (const v1::Deed& entry : entries) {
+    if (entry.answers() != 0) answers[entry.answers()] = &entry;
   }
-  for (const v1::Deed& deed : entries) {
-    if (!s.target.empty() && deed.target() != s.target) continue;
-    if (deed.at().seconds() < args.since_seconds) continue;
+  for (const v1::Deed& entry : entries) {
+    if (!s.target.empty() && entry.target() != s.target) continue;
+    if (entry.at().seconds() < args.since_seconds) continue;
     if (s.output == "json") {
-      fmt::print("{}\n", to_json(deed));
+      fmt::print("{}\n", to_json(entry));
       continue;
     }
-    if (deed.answers() != 0) continue;
-    const auto answer = answers.find(deed.sequence());
-    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", deed.sequence(), time_text(deed.at()), legible(deed.what()),
-               legible(deed.target()), deed_author(deed), deed.detail().empty() ? "" : "; " + legible(deed.detail()),
-               deed.reason().empty() ? "" : "; reason: " + legible(deed.reason()),
-               deed_end(deed, answer == answers.end() ? nullptr : answer->second));
+    if (entry.answers() != 0) continue;
+    const auto answer = answers.find(entry.sequence());
+    fmt::print("{:>6}  {}  {:<11} {}  {}{}{}{}\n", entry.sequence(), time_text(entry.at()), legible(entry.what()),
+               legible(entry.target()), audit_entry_author(entry),
+               entry.detail().empty() ? "" : "; " + legible(entry.detail()),
+               entry.reason().empty() ? "" : "; reason: " + legible(entry.reason()),
+               audit_entry_end(entry, answer == answers.end() ? nullptr : answer->second));
   }
   if (!wrong.empty())
     context.reporter.say("the audit log is broken: " + wrong + "; check it with syzygy audit --verify");

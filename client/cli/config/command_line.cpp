@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "address/address.h"
+#include "base/escaping.h"
 #include "base/name.h"
-#include "base/shown.h"
 #include "base/version.h"
 #include "client/cli/config/configuration.h"
 #include "client/cli/config/flags.h"

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "address/address.h"
+#include "base/duration.h"
 #include "base/name.h"
 
 namespace syzygy::cli {
@@ -22,39 +23,13 @@ std::string variable_of(const std::string& key) {
   return name;
 }
 
-// Sets `too_long` if the text is a valid duration above the limit.
-std::optional<Duration> read_duration(const std::string& text, bool& too_long) {
-  static const std::map<std::string, std::int64_t> kUnits{
-      {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-  constexpr std::int64_t kMax = std::int64_t{30} * 86'400'000;
-  std::int64_t total = 0;
-  std::size_t at = 0;
-  if (text.empty()) return std::nullopt;
-  while (at < text.size()) {
-    std::int64_t value = 0;
-    const std::size_t digits = at;
-    while (at < text.size() && std::isdigit(static_cast<unsigned char>(text[at])) != 0) {
-      value = value * 10 + (text[at++] - '0');
-      if (value > kMax) value = kMax + 1;
-    }
-    if (at == digits) return std::nullopt;
-    std::string unit;
-    while (at < text.size() && std::isalpha(static_cast<unsigned char>(text[at])) != 0) unit.push_back(text[at++]);
-    if (unit.empty() && digits == 0 && at == text.size()) unit = "s";
-    const auto scale = kUnits.find(unit);
-    if (scale == kUnits.end()) return std::nullopt;
-    total = value > kMax / scale->second ? kMax + 1 : std::min(kMax + 1, total + value * scale->second);
-  }
-  too_long = total > kMax;
-  if (too_long) return std::nullopt;
-  return Duration{total};
-}
+constexpr DurationRules kFlagDurations{.max = std::chrono::days{30}, .bare_seconds = true};
 
 }  // namespace
 
 std::optional<Duration> parse_duration(const std::string& text) {
-  bool too_long = false;
-  return read_duration(text, too_long);
+  const auto parsed = syzygy::parse_duration(text, kFlagDurations);
+  return parsed ? std::optional(*parsed) : std::nullopt;
 }
 
 CLI::Option* Flags::text(const std::string& flag, std::string& value, const std::string& help) {
@@ -91,9 +66,8 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
   CLI::Option* option = app_->add_option_function<std::string>(
       flag,
       [&value, flag](const std::string& text) {
-        bool too_long = false;
-        const auto parsed = read_duration(text, too_long);
-        if (too_long) {
+        const auto parsed = syzygy::parse_duration(text, kFlagDurations);
+        if (!parsed && parsed.error() == DurationError::kTooLong) {
           throw CLI::ValidationError(flag, printable(text) + " is longer than the maximum of 30 days");
         }
         if (!parsed)

@@ -8,19 +8,19 @@
 namespace syzygy::transport {
 namespace {
 
-void write_deed(const access::Deed& deed, v1::Deed* out) {
-  out->set_sequence(deed.sequence);
-  out->set_before(deed.before);
-  *out->mutable_at() = wire::to_proto(deed.at);
-  out->set_what(deed.what);
-  out->set_identity(deed.identity);
-  out->set_address(deed.address);
-  out->set_actor(deed.actor);
-  out->set_target(deed.target);
-  out->set_reason(deed.reason);
-  out->set_detail(deed.detail);
-  out->set_revision(deed.revision);
-  out->set_answers(deed.answers);
+void write_audit_entry(const access::AuditEntry& entry, v1::Deed* out) {
+  out->set_sequence(entry.sequence);
+  out->set_before(entry.before);
+  *out->mutable_at() = wire::to_proto(entry.at);
+  out->set_what(entry.what);
+  out->set_identity(entry.identity);
+  out->set_address(entry.address);
+  out->set_actor(entry.actor);
+  out->set_target(entry.target);
+  out->set_reason(entry.reason);
+  out->set_detail(entry.detail);
+  out->set_revision(entry.revision);
+  out->set_answers(entry.answers);
 }
 
 class Audit final : public v1::Audit::CallbackService {
@@ -33,9 +33,10 @@ class Audit final : public v1::Audit::CallbackService {
     const auto unary = UnaryCall::start(context_);
     if (unary->refused()) return unary.get();
     unary->read([this, caller = caller_of(context_, *call), request, response]() -> Result<void> {
-      const auto found = context_.service.deeds(caller, request->after(), wire::page_size(request->page_size()));
+      const auto found =
+          context_.service.audit_entries(caller, request->after(), wire::page_size(request->page_size()));
       if (!found) return std::unexpected(found.error());
-      for (const access::Deed& deed : found->entries) write_deed(deed, response->add_entries());
+      for (const access::AuditEntry& entry : found->entries) write_audit_entry(entry, response->add_entries());
       response->set_last(found->last);
       response->set_hash(found->hash);
       return {};

@@ -4,6 +4,7 @@
 
 #include "syzygy/v1/syzygy.grpc.pb.h"
 #include "transport/grpc/submit.h"
+#include "transport/wire/gate_response.h"
 
 namespace syzygy::transport {
 namespace {
@@ -34,6 +35,26 @@ class PresenceCalls final : public v1::Presence::CallbackService {
                              return {};
                            });
                          });
+    return unary.get();
+  }
+  grpc::ServerUnaryReactor* CheckRelease(grpc::CallbackServerContext* call, const v1::CheckReleaseRequest* request,
+                                         v1::CheckReleaseResponse* response) override {
+    say_version(*call);
+    const auto unary = UnaryCall::start(context_);
+    if (unary->refused()) return unary.get();
+    auto query = wire::to_query(*request);
+    if (!query) {
+      unary->fail(query.error());
+      return unary.get();
+    }
+    context_.service.check_release(caller_of(context_, *call), *std::move(query),
+                                   [unary, response, release = request->release()](Result<round::Compatibility> found) {
+                                     if (!found) return unary->fail(found.error());
+                                     unary->reply([response, release, found = *std::move(found)]() -> Result<void> {
+                                       *response = wire::to_check_response(found, release);
+                                       return {};
+                                     });
+                                   });
     return unary.get();
   }
 

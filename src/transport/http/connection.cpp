@@ -43,6 +43,23 @@ bool is_json(std::string_view content_type) {
 void up(std::atomic<std::uint64_t>& gauge, std::uint64_t n = 1) { gauge.fetch_add(n, std::memory_order_relaxed); }
 void down(std::atomic<std::uint64_t>& gauge, std::uint64_t n = 1) { gauge.fetch_sub(n, std::memory_order_relaxed); }
 
+Problem unauthenticated(const Head& head) {
+  if (head.authorization.empty()) {
+    return plain_problem(401, "TOKEN_MISSING",
+                         "This daemon requires a token. Send it as \"Authorization: Bearer TOKEN\".");
+  }
+  return plain_problem(
+      401, "TOKEN_WRONG",
+      "The token is invalid or has been revoked. Send a valid one as \"Authorization: Bearer TOKEN\".");
+}
+
+// The only body that is read without authentication: the release gate must know whose reports are being refused.
+bool is_small_report(const Match& match, const Head& head) {
+  constexpr std::uint64_t kReportBytesMax = 4'096;
+  return match.route->operation == Operation::kAttend && head.has_body && head.content_length &&
+         *head.content_length <= kReportBytesMax && !head.expects_continue;
+}
+
 }  // namespace
 
 Response respond_with(std::string body, std::string_view content_type) {
@@ -251,13 +268,8 @@ bool Connection::on_head() {
       common.bearer.who(head.authorization, tls_ && head.authorization.empty() && common.bearer.knows_certificates()
                                                 ? tls_->peer_names()
                                                 : std::vector<std::string>());
-  if (!matched->route->open && !known) {
-    refuse(plain_problem(
-               401, head.authorization.empty() ? "TOKEN_MISSING" : "TOKEN_WRONG",
-               head.authorization.empty()
-                   ? "This daemon requires a token. Send it as \"Authorization: Bearer TOKEN\"."
-                   : "The token is invalid or has been revoked. Send a valid one as \"Authorization: Bearer TOKEN\"."),
-           head.has_body);
+  if (!matched->route->open && !known && !is_small_report(*matched, head)) {
+    refuse(unauthenticated(head), head.has_body);
     return false;
   }
   if (!head.content_encoding.empty() && head.content_encoding != "identity") {
@@ -292,6 +304,7 @@ void Connection::dispatch() {
   request.idempotency_key = std::move(head.idempotency_key);
   request.last_event_id = std::move(head.last_event_id);
   request.body = std::move(parser_->body());
+  if (!sender_ && !request.match.route->open) request.refusal = unauthenticated(head);
   boost::system::error_code error;
   const auto peer = socket_.remote_endpoint(error);
   if (!error) request.caller.address = fmt::format("{}:{}", peer.address().to_string(), peer.port());

@@ -32,6 +32,7 @@ struct Request {
   std::string last_event_id;
   std::string body;
   api::Caller caller;
+  std::optional<Problem> refusal = {};  // of an instance's unauthenticated report, whose body names its party
 };
 
 struct Response {

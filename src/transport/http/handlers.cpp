@@ -12,6 +12,7 @@
 #include "transport/http/connection.h"
 #include "transport/http/metrics.h"
 #include "transport/http/streams.h"
+#include "transport/wire/gate_response.h"
 #include "transport/wire/json.h"
 #include "transport/wire/request.h"
 #include "transport/wire/response.h"
@@ -211,6 +212,26 @@ struct Handlers::Impl {
                 });
   }
 
+  void check_release(const Request& request, const Ticket& ticket) {
+    const auto message = read<v1::CheckReleaseRequest>(
+        request, [](v1::CheckReleaseRequest& m, const std::string& name) { m.set_target(name); });
+    auto query = message ? wire::to_query(*message) : std::unexpected(message.error());
+    if (!query) return ticket.respond(answer_error(query.error()));
+    service.check_release(request.caller, *std::move(query),
+                          [ticket, release = message->release()](Result<round::Compatibility> found) {
+                            ticket.respond(found ? answer_message(wire::to_check_response(*found, release))
+                                                 : answer_error(found.error()));
+                          });
+  }
+
+  void refuse_report(const Request& request, const Ticket& ticket) {
+    v1::AttendRequest report;
+    if (wire::from_json(request.body, &report) && !report.ended()) {
+      service.note_rejected_report(request.match.name, report.party());
+    }
+    ticket.respond(respond_with(*request.refusal));
+  }
+
   // Submits from the connection's thread, which knows whether the caller is still there. If it disconnects, the wait is
   // cancelled so that it stops counting against the engine's limit.
   template <class Ask>
@@ -363,6 +384,7 @@ struct Handlers::Impl {
   }
 
   void route(const Request& request, const Ticket& ticket) {
+    if (request.refusal) return refuse_report(request, ticket);
     switch (request.match.route->operation) {
       case Operation::kListTargets:
         return list(request, ticket);
@@ -400,6 +422,8 @@ struct Handlers::Impl {
         return presences(request, ticket);
       case Operation::kSetGate:
         return submit<v1::SetGateRequest, v1::SetGateResponse>(request, ticket);
+      case Operation::kCheckRelease:
+        return check_release(request, ticket);
       case Operation::kEnter:
         return barrier<v1::EnterRequest>(request, ticket);
       case Operation::kAwait:

@@ -36,6 +36,7 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
         told_ = true;
         head_.keep_alive = keep_alive();
         head_.has_body = !is_done() && (chunked() || content_length().value_or(0) > 0);
+        if (const auto length = content_length()) head_.content_length = *length;
         eager(true);
         return Progress::kHead;
       }

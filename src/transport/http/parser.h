@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +23,7 @@ struct Head {
   bool http_1_0 = false;
   bool keep_alive = true;
   bool has_body = false;
+  std::optional<std::uint64_t> content_length;
   bool expects_continue = false;
   unsigned hosts = 0;
   std::string host;

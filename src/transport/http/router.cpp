@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/duration.h"
 #include "base/name.h"
+#include "base/percent.h"
 
 namespace syzygy::http {
 
@@ -38,6 +40,7 @@ constexpr Route kRoutes[] = {
      false,
      {"afterInstance", "pageSize"}},
     {kPost, "/v1/targets/{target}/gate", Operation::kSetGate, "SetGate"},
+    {kPost, "/v1/targets/{target}/check-release", Operation::kCheckRelease, "CheckRelease"},
     {kPost, "/v1/barriers/{namespace}/enter", Operation::kEnter, "Enter", false, {"wait"}},
     {kPost, "/v1/barriers/{namespace}/await", Operation::kAwait, "Await", false, {"wait"}},
     {kPost, "/v1/barriers/{namespace}/sever", Operation::kSeverBarrier, "SeverBarrier"},
@@ -198,32 +201,6 @@ std::expected<Match, Problem> match(std::string_view method, std::string_view ta
               {}});
 }
 
-std::optional<std::string> percent_decode(std::string_view text, bool plus_is_space) {
-  const auto digit = [](char c) -> int {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-  };
-  std::string out;
-  out.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '+' && plus_is_space) {
-      out += ' ';
-    } else if (text[i] != '%') {
-      out += text[i];
-    } else {
-      if (i + 2 >= text.size()) return std::nullopt;
-      const int high = digit(text[i + 1]);
-      const int low = digit(text[i + 2]);
-      if (high < 0 || low < 0) return std::nullopt;
-      out += static_cast<char>(high * 16 + low);
-      i += 2;
-    }
-  }
-  return out;
-}
-
 std::optional<std::uint64_t> parse_number(std::string_view text) {
   std::uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -232,16 +209,8 @@ std::optional<std::uint64_t> parse_number(std::string_view text) {
 }
 
 std::optional<Duration> parse_duration(std::string_view text) {
-  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const auto number = parse_number(text.substr(0, digits));
-  const std::string_view unit = text.substr(digits);
-  if (!number || *number > 1'000'000'000) return std::nullopt;
-  const auto value = static_cast<std::int64_t>(*number);
-  if (unit == "ms" || (unit.empty() && value == 0)) return Duration{value};
-  if (unit == "s") return Duration{value * 1'000};
-  if (unit == "m") return Duration{value * 60'000};
-  if (unit == "h") return Duration{value * 3'600'000};
-  return std::nullopt;
+  const auto parsed = syzygy::parse_duration(text, {.max = std::chrono::hours{1'000'000'000}});
+  return parsed ? std::optional(*parsed) : std::nullopt;
 }
 
 }  // namespace syzygy::http

@@ -37,6 +37,7 @@ enum class Operation : std::uint8_t {
   kAttend,
   kListPresences,
   kSetGate,
+  kCheckRelease,
   kEnter,
   kAwait,
   kSeverBarrier,
@@ -78,10 +79,7 @@ struct Match {
 // PERCENT_ENCODING_INVALID, QUERY_UNKNOWN, QUERY_TWICE; 404 ROUTE_UNKNOWN; 405 METHOD_NOT_ALLOWED.
 std::expected<Match, Problem> match(std::string_view method, std::string_view target);
 
-// nullopt: a "%" without two hexadecimal digits.
-std::optional<std::string> percent_decode(std::string_view text, bool plus_is_space);
-
-// "30s", "500ms", "2m", "1h", "0". nullopt: anything else.
+// A duration as in base/duration.h, such as "30s" or "0". nullopt: anything else.
 std::optional<Duration> parse_duration(std::string_view text);
 // A decimal number without sign or leading spaces. nullopt: anything else, or too large.
 std::optional<std::uint64_t> parse_number(std::string_view text);

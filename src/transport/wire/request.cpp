@@ -158,6 +158,28 @@ Result<round::TargetOutcome> target_outcome_of(const v1::TargetOutcome& message,
   return outcome;
 }
 
+Result<std::vector<round::ListedStep>> listed_steps_of(
+    const google::protobuf::RepeatedPtrField<v1::ListedStep>& messages, const std::string& field) {
+  if (std::cmp_greater(messages.size(), kPlanStepsMax)) {
+    return invalid(field, fmt::format("it has {} steps, and the limit is {}", messages.size(), kPlanStepsMax));
+  }
+  std::vector<round::ListedStep> steps;
+  steps.reserve(static_cast<std::size_t>(messages.size()));
+  for (const v1::ListedStep& message : messages) {
+    const Stage stage = message.stage() == v1::STAGE_PRE_DEPLOY    ? Stage::kPreDeploy
+                        : message.stage() == v1::STAGE_POST_DEPLOY ? Stage::kPostDeploy
+                                                                   : Stage::kUnknown;
+    steps.push_back({StepId(message.id()), message.checksum().substr(0, round::kChecksumDigits), stage});
+  }
+  return steps;
+}
+
+Result<round::Manifest> manifest_of(const v1::Manifest& message) {
+  auto steps = listed_steps_of(message.steps(), "manifest.steps");
+  if (!steps) return unexpected(std::move(steps.error()));
+  return round::Manifest{*std::move(steps), StepId(message.floor())};
+}
+
 Result<round::Snapshot> snapshot_of(const v1::Snapshot& message) {
   round::Snapshot snapshot;
   snapshot.token = Token(message.token());
@@ -176,6 +198,11 @@ Result<round::Snapshot> snapshot_of(const v1::Snapshot& message) {
   }
   for (const std::string& step : message.standing()) snapshot.standing.emplace_back(step);
   snapshot.standing_all = message.standing_all();
+  if (message.has_applied()) {
+    auto applied = listed_steps_of(message.applied().steps(), "snapshot.applied.steps");
+    if (!applied) return unexpected(std::move(applied.error()));
+    snapshot.applied = *std::move(applied);
+  }
   return snapshot;
 }
 
@@ -320,6 +347,12 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
   join.vote_for = vote_for;
   join.hold = hold;
   join.unattended = request.unattended();
+  join.accepts_prefix = request.accepts_prefix();
+  join.pre_deploy = request.pre_deploy();
+  if (request.has_manifest()) {
+    SYZYGY_READ(manifest, manifest_of(request.manifest()));
+    join.manifest = std::move(manifest);
+  }
   return TargetCommand{request.target(), std::move(join)};
 }
 
@@ -542,8 +575,10 @@ Result<TargetCommand> to_command(const v1::SetTargetRequest& request) {
     set.rebind = binding_of(request.rebind());
     if (!set.rebind) return missing("rebind", "set the identity of the target's new database");
   }
-  if (!set.change_pin && !set.excuse && !set.rebind) {
-    return missing("pin", "set at least one of pin, excuse and rebind");
+  if (request.archive() && request.unarchive()) return invalid("unarchive", "it cannot be combined with archive");
+  if (request.archive() || request.unarchive()) set.archive = request.archive();
+  if (!set.change_pin && !set.excuse && !set.rebind && !set.archive) {
+    return missing("pin", "set at least one of pin, excuse, rebind, archive and unarchive");
   }
   return TargetCommand{request.target(), std::move(set)};
 }
@@ -588,7 +623,28 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
   set.exempt = PartyName(request.exempt());
   set.exempt_for = exempt_for;
   set.confirm_unreported = request.confirm_unreported();
+  if (request.open() && request.close()) return invalid("close", "it cannot be combined with open");
+  if (request.pause() && request.resume()) return invalid("resume", "it cannot be combined with pause");
+  set.close = request.close();
+  if (request.pause() || request.resume()) set.pause = request.pause();
+  if (request.has_expire_after()) {
+    SYZYGY_READ(expire_after, to_duration(request.expire_after(), "expire_after"));
+    set.expire_after = expire_after;
+  }
+  set.compatible = request.compatible();
+  if (request.compatible_always()) set.compatible_scope = round::CompatibleScope::kAllSteps;
+  if (request.compatible_end()) set.compatible_scope = round::CompatibleScope::kNone;
+  set.known_only = !request.new_name();
   return TargetCommand{request.target(), std::move(set)};
+}
+
+Result<api::ReleaseQuery> to_query(const v1::CheckReleaseRequest& request) {
+  api::ReleaseQuery query{request.target(), ReleaseName(request.release()), std::nullopt, request.record()};
+  if (request.has_manifest()) {
+    SYZYGY_READ(manifest, manifest_of(request.manifest()));
+    query.manifest = std::move(manifest);
+  }
+  return query;
 }
 static_assert(v1::GATE_MODE_OFF - v1::GATE_MODE_ENFORCE == static_cast<int>(round::GateMode::kOff));
 

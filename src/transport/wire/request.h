@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <string>
 
+#include "api/service.h"
 #include "base/result.h"
 #include "round/barrier.h"
 #include "round/command.h"
@@ -34,6 +35,7 @@ Result<TargetCommand> to_command(const v1::SetTargetRequest& request);
 Result<TargetCommand> to_command(const v1::VoteRequest& request);
 Result<TargetCommand> to_command(const v1::AttendRequest& request);
 Result<TargetCommand> to_command(const v1::SetGateRequest& request);
+Result<api::ReleaseQuery> to_query(const v1::CheckReleaseRequest& request);
 
 // For api::Service::barrier().
 struct BarrierCommand {

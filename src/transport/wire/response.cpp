@@ -6,10 +6,11 @@
 
 #include "api/cause.h"
 #include "api/service.h"
-#include "round/gate.h"
 #include "round/history.h"
 #include "round/past.h"
+#include "round/support.h"
 #include "round/view.h"
+#include "transport/wire/gate_response.h"
 
 namespace syzygy::wire {
 namespace {
@@ -166,6 +167,7 @@ void write(const api::Cause& cause, v1::Cause* message) {
     v1::NextCommand* added = message->add_next();
     added->set_command(next.command);
     added->set_does(next.does);
+    for (const std::string& argument : next.arguments) added->add_arguments(argument);
   }
   message->set_round_id(cause.round.value);
   if (cause.state) message->set_state(to_proto(*cause.state));
@@ -210,29 +212,20 @@ void fill_activity(const round::Activity& activity, v1::StepProgress* message) {
 static_assert(v1::ATTENTION_NEEDS_SOMEBODY == static_cast<int>(api::Attention::kNeedsSomebody));
 static_assert(v1::ATTENTION_QUIET == static_cast<int>(api::Attention::kQuiet));
 
-void write(const round::Running& running, v1::Running* message) {
-  message->set_party(running.party.value);
-  message->set_release(running.release.value);
-  message->set_live(running.live);
-  message->set_silent(running.silent);
-}
-
-v1::GateMode value_of(round::GateMode mode) {
-  return static_cast<v1::GateMode>(v1::GATE_MODE_ENFORCE + static_cast<int>(mode));
-}
-
-void write_gate(const round::Record& record, const round::Round& r, Instant now, v1::Gate* message) {
-  const round::GateView view = round::look_at_gate(record, r, now);
-  message->set_mode(value_of(record.gate.mode));
-  message->set_shut(r.state == round::State::kGathering && round::quorum_complete(record, r) &&
-                    round::gate_is_shut(record, r, now));
-  message->set_text(round::why_not_clear(view));
-  for (const ReleaseName& release : view.tolerates) message->add_tolerates(release.value);
-  for (const round::Running& running : view.holds) write(running, message->add_holds());
-  for (const PartyName& party : view.blind) message->add_blind(party.value);
-  if (view.opens_at) *message->mutable_opens_at() = to_proto(*view.opens_at);
-  message->set_opened_by(r.gate_opened);
-  message->set_unconfirmed(view.unconfirmed);
+// Clients count a round's parties from its members.
+void write_lent_votes(const round::Record& record, const round::Round& r, Instant now, v1::Round* message) {
+  if (!round::may_borrow(record, r)) return;
+  for (const round::Support::Backer& backer : round::Support(record, r).of(r.plan.steps.size() - 1)) {
+    if (backer.lent == nullptr) continue;
+    round::Member voter = *backer.member;
+    voter.incarnation = {};
+    voter.absent = true;
+    voter.may_apply = false;
+    v1::Member* added = message->add_members();
+    write(record, r, voter, now, added);
+    added->set_standing(v1::Member::STANDING_COUNTED);
+    added->set_lent(true);
+  }
 }
 
 void write(const round::Record& record, const round::Round& r, Instant now, v1::Round* message) {
@@ -246,6 +239,8 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
   message->set_state(to_proto(r.state));
   write(r.effective, message->mutable_quorum());
   for (const round::Member& member : r.members) write(record, r, member, now, message->add_members());
+  write_lent_votes(record, r, now, message);
+  message->set_prefix(static_cast<std::uint32_t>(r.prefix));
   message->set_present(static_cast<std::uint32_t>(round::counted(record, r).size()));
   for (const PartyName& party : round::missing(record, r)) message->add_missing(party.value);
   if (r.grant) write(r, *r.grant, now, message->mutable_applier());
@@ -274,8 +269,10 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
   message->set_waits_for(round::waits_for(record, r, now));
   message->set_recovery(r.last_run.has_value());
   write(api::cause_of(record, r), message->mutable_cause());
-  const bool passes = !round::is_final(r.state) && round::is_gated(r.plan) && record.gate.mode != round::GateMode::kOff;
-  if (passes) write_gate(record, r, now, message->mutable_gate());
+  if (r.state == round::State::kGathering) {
+    message->set_voted_steps(static_cast<std::uint32_t>(round::voted_steps(record, r)));
+  }
+  write_gate(record, r, now, message);
 }
 
 Result<void> accepted(const engine::TargetAnswer& answer) {
@@ -388,15 +385,8 @@ v1::Target to_proto(const engine::TargetState& state) {
   }
   write(api::cause_of(record, state.frozen), message.mutable_cause());
   if (record.past && record.past->outcome) write(record, *record.past, state.at, message.mutable_last_round());
-  message.set_gate_mode(value_of(record.gate.mode));
-  message.set_gate_reason(record.gate.reason);
-  for (const round::Running& running : round::running(record.gate)) write(running, message.add_running());
-  for (const auto& [party, exemption] : record.gate.exempt) {
-    v1::Excuse* added = message.add_exempt();
-    added->set_party(party.value);
-    *added->mutable_until() = to_proto(exemption.until);
-    added->set_reason(exemption.reason);
-  }
+  write_gate(record, state.at, &message);
+  message.set_archived(record.archived);
   for (const StepId& step : record.history.steps) message.add_standing(step.value);
   message.set_standing_all(record.history.all);
   for (const auto& [stage, hash] : record.opaque_applied) {
@@ -418,6 +408,7 @@ v1::TargetSummary to_summary(const engine::TargetState& state) {
   }
   message.set_text(api::summary(state.record));
   write(api::cause_of(state.record, state.frozen), message.mutable_cause());
+  message.set_archived(state.record.archived);
   *message.mutable_changed_at() = to_proto(state.at);
   return message;
 }
@@ -534,6 +525,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::ResolveResponse
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::SetTargetResponse* response) {
   if (auto ok = accepted(answer); !ok) return ok;
+  response->set_notice(answer.reply.notice);
   write_target(answer, response->mutable_target());
   return {};
 }
@@ -556,6 +548,7 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::AttendResponse*
 
 Result<void> to_response(const engine::TargetAnswer& answer, v1::SetGateResponse* response) {
   if (auto ok = accepted(answer); !ok) return ok;
+  response->set_notice(answer.reply.notice);
   write_target(answer, response->mutable_target());
   return {};
 }

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/percent.h"
+
 namespace syzygy::http {
 namespace {
 
@@ -154,7 +156,7 @@ TEST(Router, ReadsDurationsAndNumbers) {
   EXPECT_EQ(parse_duration("1h"), Duration{3'600'000});
   EXPECT_EQ(parse_duration("0"), Duration{0});
   for (const char* text :
-       {"", "s", "30", "-1s", "+1s", "1.5s", " 1s", "1s ", "1S", "99999999999999999999s", "1d", "0x1s"}) {
+       {"", "s", "30", "-1s", "+1s", "1.5s", " 1s", "1s ", "1S", "99999999999999999999s", "1w", "0x1s"}) {
     EXPECT_EQ(parse_duration(text), std::nullopt) << text;
   }
   EXPECT_EQ(parse_number("18446744073709551615"), 18'446'744'073'709'551'615U);

@@ -212,7 +212,7 @@ TEST(Server, RefusesBadInputByName) {
       {"POST", "/v1/targets/a/join", "", 400, nullptr, ""},
       {"GET", "/v1/targets/nobody", "", 404, "TARGET_UNKNOWN", "nobody"},
       {"GET", "/v1/targets/nobody/events", "", 404, "TARGET_UNKNOWN", "nobody"},
-      {"GET", "/v1/targets/a?wait=1d", "", 400, "DURATION_INVALID", "1d"},
+      {"GET", "/v1/targets/a?wait=1w", "", 400, "DURATION_INVALID", "1w"},
       {"GET", "/v1/targets/a?revision=x", "", 400, "NUMBER_INVALID", "revision"},
       {"GET", "/v1/targets?pageSize=-1", "", 400, "NUMBER_INVALID", "pageSize"},
       {"GET", "/v1/targets/a/nothing", "", 404, "ROUTE_UNKNOWN", "/v1/targets/a/nothing"},

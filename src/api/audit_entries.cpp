@@ -1,4 +1,4 @@
-#include "api/deeds.h"
+#include "api/audit_entries.h"
 
 #include <concepts>
 #include <variant>
@@ -29,8 +29,9 @@ struct CallOf {
     return leave.request.sequence >= kOfAnOperator ? access::Call::kTakeOut : access::Call::kTakePart;
   }
   access::Call operator()(const round::SetGate&) const { return access::Call::kSetGate; }
-  template <
-      OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote, round::Attend> C>
+  template <OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote,
+                  round::Attend, round::RegisterRelease>
+                C>
   access::Call operator()(const C& /*command*/) const {
     return access::Call::kTakePart;
   }
@@ -83,6 +84,7 @@ struct DetailOf {
               c.excuse->value;
     }
     if (c.rebind) text += (text.empty() ? "" : ", ") + ("binds to the database " + c.rebind->database);
+    if (c.archive) text += (text.empty() ? "" : ", ") + std::string(*c.archive ? "archives it" : "unarchives it");
     return text;
   }
   std::string operator()(const round::Leave& c) const { return "process " + c.request.incarnation.value; }
@@ -90,7 +92,19 @@ struct DetailOf {
     std::string text;
     const auto add = [&](const std::string& what) { text += (text.empty() ? "" : ", ") + what; };
     if (c.mode) add("mode " + std::string(round::to_string(*c.mode)));
-    if (c.open) add("lets the rounds pass that gather now");
+    if (c.open) add("overrides the gate for the waiting migrations and the running instances");
+    if (c.close) add("closes the override");
+    if (c.pause) add(*c.pause ? "pauses post-deploy migrations" : "resumes post-deploy migrations");
+    if (c.expire_after) {
+      add(c.expire_after->count() > 0
+              ? "expires silent instances after " + std::to_string(c.expire_after->count() / 1'000) + " s"
+              : "turns off the expiry of silent instances");
+    }
+    if (!c.compatible.empty()) {
+      add(c.compatible_scope == round::CompatibleScope::kNone       ? "ends the compatibility of " + c.compatible
+          : c.compatible_scope == round::CompatibleScope::kAllSteps ? "declares " + c.compatible + " always compatible"
+                                                                    : "declares " + c.compatible + " compatible");
+    }
     if (!c.confirm_gone.empty()) add("confirms that " + c.confirm_gone + " is gone");
     if (c.confirm_unreported) add("confirms that old code without a sidecar has stopped");
     if (!c.forget.value.empty()) add("forgets the reports of " + c.forget.value);
@@ -110,12 +124,12 @@ std::string plain_address(const std::string& address) {
   return address.starts_with("ipv4:") || address.starts_with("ipv6:") ? address.substr(5) : address;
 }
 
-access::Deed begun_by(const Caller& caller, const std::string& target) {
-  access::Deed deed;
-  deed.identity = caller.identity ? caller.identity->name : "";
-  deed.address = clean_text(plain_address(caller.address), kLabelBytesMax);
-  deed.target = target;
-  return deed;
+access::AuditEntry begun_by(const Caller& caller, const std::string& target) {
+  access::AuditEntry entry;
+  entry.identity = caller.identity ? caller.identity->name : "";
+  entry.address = clean_text(plain_address(caller.address), kLabelBytesMax);
+  entry.target = target;
+  return entry;
 }
 
 }  // namespace
@@ -131,44 +145,64 @@ void sign(const Caller& caller, round::Command& command) {
       command);
 }
 
-std::optional<access::Deed> deed_of(const Caller& caller, const std::string& target, const round::Command& command) {
+std::optional<access::AuditEntry> audit_entry_of(const Caller& caller, const std::string& target,
+                                                 const round::Command& command) {
   const std::string_view what = name_of(call_of(command));
   if (what.empty()) return std::nullopt;
-  access::Deed deed = begun_by(caller, target);
-  deed.what = what;
-  deed.detail = clean_text(std::visit(DetailOf{}, command), kTextBytesMax);
+  access::AuditEntry entry = begun_by(caller, target);
+  entry.what = what;
+  entry.detail = clean_text(std::visit(DetailOf{}, command), kTextBytesMax);
   std::visit(
       [&]<class C>(const C& c) {
-        if constexpr (kByOperator<C>) deed.actor = clean_text(c.actor, kLabelBytesMax);
-        if constexpr (requires { c.reason; }) deed.reason = clean_text(c.reason, kTextBytesMax);
+        if constexpr (kByOperator<C>) entry.actor = clean_text(c.actor, kLabelBytesMax);
+        if constexpr (requires { c.reason; }) entry.reason = clean_text(c.reason, kTextBytesMax);
       },
       command);
-  return deed;
+  return entry;
 }
 
-access::Deed answer_to(const access::Deed& asked, const Result<engine::TargetAnswer>& answer) {
-  access::Deed deed;
-  deed.answers = asked.answers;
-  deed.target = asked.target;
+access::AuditEntry answer_to(const access::AuditEntry& asked, const Result<engine::TargetAnswer>& answer) {
+  access::AuditEntry entry;
+  entry.answers = asked.answers;
+  entry.target = asked.target;
   const Error* refused = !answer ? &answer.error() : answer->reply.error ? &*answer->reply.error : nullptr;
-  deed.what = refused == nullptr ? "done" : "refused";
-  if (refused != nullptr) deed.reason = clean_text(refused->message, kTextBytesMax);
-  if (answer && answer->state) deed.revision = answer->state->record.revision.value;
-  return deed;
+  entry.what = refused == nullptr ? "done" : "refused";
+  if (refused != nullptr) entry.reason = clean_text(refused->message, kTextBytesMax);
+  if (answer && answer->state) entry.revision = answer->state->record.revision.value;
+  return entry;
 }
 
-std::optional<access::Deed> broken_glass(const Caller& caller, const std::string& target, const round::Join& join) {
+std::optional<access::AuditEntry> vote_of(const Caller& caller, const std::string& target,
+                                          const round::Command& command) {
+  const auto* join = std::get_if<round::Join>(&command);
+  const auto* vote = std::get_if<round::Vote>(&command);
+  if (vote == nullptr && (join == nullptr || join->vote_for.count() == 0)) return std::nullopt;
+  access::AuditEntry entry = begun_by(caller, target);
+  entry.what = "vote";
+  if (join != nullptr) {
+    entry.actor = join->host;
+    entry.detail = join->party.value + " votes" + (join->release.empty() ? "" : " for release " + join->release.value);
+  } else {
+    entry.actor = vote->host;
+    entry.detail = vote->party.value + (vote->withdraw ? " withdraws its vote" : " approves plan " + vote->plan.value);
+    entry.reason = vote->reason;
+  }
+  return entry;
+}
+
+std::optional<access::AuditEntry> broken_glass(const Caller& caller, const std::string& target,
+                                               const round::Join& join) {
   if (!join.snapshot || !join.snapshot->last_outcome) return std::nullopt;
   const round::TargetOutcome& outcome = *join.snapshot->last_outcome;
   if (!outcome.round.value.starts_with("break-glass-")) return std::nullopt;
-  access::Deed deed = begun_by(caller, target);
-  deed.what = "break-glass";
-  deed.detail = outcome.round.value;
-  deed.reason = clean_text("a run without the daemon " + std::string(round::to_string(outcome.state)) +
-                               " under token " + std::to_string(outcome.token.value) + ", as " + join.party.value +
-                               " found it; syzygy history --database URL says who and why",
-                           kTextBytesMax);
-  return deed;
+  access::AuditEntry entry = begun_by(caller, target);
+  entry.what = "break-glass";
+  entry.detail = outcome.round.value;
+  entry.reason = clean_text("a run without the daemon " + std::string(round::to_string(outcome.state)) +
+                                " under token " + std::to_string(outcome.token.value) + ", as " + join.party.value +
+                                " found it; syzygy history --database URL says who and why",
+                            kTextBytesMax);
+  return entry;
 }
 
 }  // namespace syzygy::api

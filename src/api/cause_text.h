@@ -1,0 +1,42 @@
+// cause_text.h - the phrases and suggested commands that the causes (cause.h) share. Internal to src/api.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "api/cause.h"
+
+namespace syzygy::api {
+
+inline constexpr std::size_t kNamesInText = 8;
+inline constexpr std::size_t kCommandsPerKind = 3;
+inline constexpr char kReasonPlaceholder[] = "...";
+
+template <class Names>
+std::string names_of(const Names& names) {
+  std::string text;
+  std::size_t shown = 0;
+  for (const PartyName& party : names) {
+    if (shown++ == kNamesInText) return text + " and " + std::to_string(names.size() - kNamesInText) + " more";
+    text += (text.empty() ? "" : ", ") + party.value;
+  }
+  return text;
+}
+
+std::string count_of(std::size_t n, const char* one, const char* many);
+// Ends the text with a full stop unless it has one.
+std::string with_stop(std::string text);
+// The step's name if it is known, otherwise its ID.
+std::string step_called(const round::Record& record, const round::Round& r, const StepId& id);
+
+// A syzygy command with these arguments.
+NextCommand suggest(std::vector<std::string> arguments, std::string does);
+NextCommand suggest_excuse(const round::Record& record, const PartyName& party);
+// Changes nothing, so it comes before any command that could let a step run under old code.
+NextCommand suggest_inspection(const round::Record& record, std::string does);
+
+// REQUIRES: the round is gathering. (gathering_cause.cpp)
+Cause gathering_cause(const round::Record& record, const round::Round& r);
+
+}  // namespace syzygy::api

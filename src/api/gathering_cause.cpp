@@ -1,0 +1,254 @@
+// The cause of a gathering round: which parties are missing and why, or what holds a round that has its quorum.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "api/cause_text.h"
+#include "base/step_order.h"
+#include "round/election.h"
+#include "round/gate.h"
+#include "round/past.h"
+#include "round/rules.h"
+#include "round/support.h"
+#include "round/view.h"
+
+namespace syzygy::api {
+namespace {
+
+class Gathering {
+ public:
+  Gathering(const round::Record& record, const round::Round& r) : record_(record), r_(r) {}
+
+  Cause cause() && {
+    out_.attention = Attention::kWaits;
+    out_.since = r_.opened_at;
+    out_.here = round::counted(record_, r_);
+    std::size_t votes = 0;
+    for (const round::Member& member : r_.members) {
+      if (member.standing != round::Standing::kLive) continue;
+      const Instant ends = member.absent ? member.vote_until : member.deadline;
+      out_.gives_up_at = std::min(out_.gives_up_at.value_or(ends), ends);
+      if (member.absent && round::counting_member(r_, member.party)->absent) ++votes;
+    }
+    for (const PartyName& party : out_.here) votes += round::counting_member(r_, party) == nullptr ? 1 : 0;
+    if (votes > 0) out_.counts.push_back(std::to_string(votes) + " voted");
+    has_votes_ = votes > 0;
+    if (round::voted_steps(record_, r_) > 0) {
+      has_quorum();
+    } else {
+      lacks_quorum();
+    }
+    return std::move(out_);
+  }
+
+ private:
+  [[nodiscard]] std::string name_of(std::size_t step) const { return step_called(record_, r_, r_.plan.steps[step].id); }
+
+  void has_quorum() {
+    const round::Round* holder = round::holder(record_);
+    const std::size_t ready = round::ready_steps(record_, r_, record_.now);
+    if (record_.resync) {
+      out_.text = "The quorum is complete; waiting for the target to resynchronise.";
+    } else if (holder != nullptr) {
+      out_.text = "The quorum is complete; waiting for another round of this target, which is " +
+                  std::string(round::to_string(holder->state)) + ".";
+    } else if (ready > 0 && std::ranges::none_of(r_.members, round::is_present)) {
+      out_.attention = Attention::kNeedsSomebody;
+      out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
+                  ", but no process is waiting. Run the same migrate command again in any region.";
+    } else if (ready > 0 && round::first_applier(record_, r_, record_.now) == nullptr) {
+      out_.attention = Attention::kNeedsSomebody;
+      out_.text = "The quorum is complete, but no party can apply. Run one of the pipelines without --voter-only.";
+    } else if (const round::GateView gate = round::look_at_gate(record_, r_, record_.now); gate.shut) {
+      gated(gate);
+    } else if (!round::quorum_complete(record_, r_)) {
+      lacks_quorum();
+    } else {
+      out_.text = "The quorum is complete.";
+    }
+  }
+
+  void gated(const round::GateView& gate) {
+    out_.step = r_.plan.steps[gate.step].id.value;
+    if (gate.on_hold(record_.gate.mode)) {
+      out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends. No action is needed.";
+      out_.next_attempt_at = gate.opens_at;
+      return;
+    }
+    out_.text = with_stop("The release gate holds " + name_of(gate.step) + ": " + round::why_not_clear(gate));
+    if (!gate.needs_action() && !gate.paused) {
+      out_.next_attempt_at = gate.opens_at;
+      return;
+    }
+    std::set<PartyName> live;
+    std::set<PartyName> silent;
+    std::set<ReleaseName> unknown;
+    for (const round::Running& running : gate.holds) {
+      (running.live > 0 ? live : silent).insert(running.party);
+      if (running.live > 0 && record_.catalog->find(running.release) == nullptr) unknown.insert(running.release);
+    }
+    if (!live.empty()) out_.text += " Finish the rollout in " + names_of(live) + ".";
+    if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
+    const bool expires = record_.gate.expire_after.count() > 0;
+    if (!silent.empty() && expires) out_.text += " Silent instances expire without any action.";
+    if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
+      out_.attention = Attention::kNeedsSomebody;
+    }
+
+    out_.next.push_back(suggest_inspection(record_, "List the releases and instances in each region"));
+    if (gate.paused) offer({"gate", "--resume"}, "When the incident is over");
+    for (const PartyName& party : first_few(silent)) {
+      offer({"confirm-gone", party.value},
+            "After checking that the silent instances in " + party.value + " have stopped");
+    }
+    for (const PartyName& party : first_few(gate.blind)) {
+      offer({"exempt", party.value, "--for", "24h"}, "After checking that no old code is running in " + party.value);
+    }
+    if (gate.unconfirmed) {
+      offer({"confirm-gone", "--unreported"}, "After checking that the previous release has stopped in every region");
+    }
+    for (const ReleaseName& release : first_few(unknown)) {
+      offer({"compatible", release.value}, "Only if " + release.value + " is another service that this does not break");
+    }
+  }
+
+  template <class Names>
+  static std::vector<typename Names::value_type> first_few(const Names& names) {
+    return {names.begin(),
+            std::next(names.begin(), static_cast<std::ptrdiff_t>(std::min(names.size(), kCommandsPerKind)))};
+  }
+
+  void offer(std::vector<std::string> arguments, std::string does) {
+    arguments.insert(arguments.begin(), "presence");
+    arguments.insert(arguments.end(), {"--target", record_.target.value, "--reason", kReasonPlaceholder});
+    out_.next.push_back(suggest(std::move(arguments), std::move(does)));
+  }
+
+  void lacks_quorum() {
+    here_.insert(out_.here.begin(), out_.here.end());
+    std::size_t needed = r_.effective.parties;
+    if (const round::Ballot* larger = round::Support(record_, r_).unmet(r_.plan.steps.size() - 1)) {
+      const round::Quorum quorum = round::effective_quorum(record_, larger->asked);
+      if (quorum != r_.effective) {
+        needed = std::max<std::size_t>(needed, quorum.parties);
+        because("The vote of " + larger->voter.party.value + " requires a quorum of " + round::describe(quorum) + ".");
+      }
+    }
+    const std::size_t lacks = needed > here_.size() ? needed - here_.size() : 0;
+    const std::set<PartyName> usual = round::usual_parties(record_, r_);
+    std::set<PartyName> absent = expected(usual, lacks);
+    explain_divergence();
+    explain_departures();
+    explain_visits();
+    for (const PartyName& party : explained_) absent.erase(party);
+    const std::size_t unexplained = lacks > explained_.size() ? lacks - explained_.size() : 0;
+    if (unexplained > 0) out_.counts.insert(out_.counts.begin(), std::to_string(unexplained) + " missing");
+    out_.missing.assign(absent.begin(), absent.end());
+    out_.missing_unnamed = unexplained > absent.size() ? unexplained - absent.size() : 0;
+    out_.text = waiting_for(unexplained) + (reasons_.empty() || unexplained == 0 ? "" : " ") + reasons_;
+    if (unexplained == 0 && !explained_.empty()) out_.attention = Attention::kNeedsSomebody;  // no other party is due
+
+    std::vector<PartyName> excusable(absent.begin(), absent.end());
+    excusable.insert(excusable.end(), explained_.begin(), explained_.end());
+    if (!excusable.empty() && round::is_gated(r_.plan) && (has_votes_ || !record_.gate.reporters.empty())) {
+      out_.next.push_back(suggest_inspection(record_, "See which release each region runs and has voted for"));
+    }
+    for (const PartyName& party : first_few(excusable)) out_.next.push_back(suggest_excuse(record_, party));
+  }
+
+  // The parties that are probably the missing ones.
+  [[nodiscard]] std::set<PartyName> expected(const std::set<PartyName>& usual, std::size_t lacks) const {
+    const auto not_here = [&](std::set<PartyName> parties) {
+      std::erase_if(parties,
+                    [&](const PartyName& one) { return here_.contains(one) || record_.excuses.contains(one); });
+      return parties;
+    };
+    if (!r_.effective.roster.empty()) return not_here(r_.effective.roster);
+    std::set<PartyName> absent = not_here(usual);
+    // If regions deploy one after another, the previous round had one party. Use all known names if their number fits.
+    if (absent.size() < lacks) {
+      if (auto known = not_here(round::known_parties(record_)); known.size() == lacks) return known;
+    }
+    return absent;
+  }
+
+  void because(const std::string& text) { reasons_ += (reasons_.empty() ? "" : " ") + text; }
+
+  void explain_divergence() {
+    for (const RoundId& id : r_.diverged) {
+      const auto other = std::ranges::find(record_.rounds, id, &round::Round::id);
+      if (other == record_.rounds.end()) continue;
+      std::vector<PartyName> there;
+      for (const PartyName& party : round::counted(record_, *other)) {
+        if (!here_.contains(party) && explained_.insert(party).second) there.push_back(party);
+      }
+      if (there.empty()) continue;
+      // The majority comes first, so that both rounds give the same text.
+      std::pair sides{with_release(r_, out_.here), with_release(*other, there)};
+      if (out_.here.size() < there.size()) std::swap(sides.first, sides.second);
+      because("The plans of " + sides.first + " and of " + sides.second + " differ: " +
+              round::first_difference(r_.plan, other->plan) + ". Deploy the same migrations in all regions.");
+      out_.counts.push_back(std::to_string(there.size()) + " with a different plan");
+    }
+  }
+
+  static std::string with_release(const round::Round& r, const std::vector<PartyName>& parties) {
+    std::set<std::string> releases;
+    for (const PartyName& party : parties) {
+      const round::Member* member = round::counting_member(r, party);
+      if (member != nullptr && !member->release.empty()) releases.insert(member->release.value);
+    }
+    return names_of(parties) + (releases.size() == 1 ? " (release " + *releases.begin() + ")" : "");
+  }
+
+  // A region that votes may be a release behind, which is routine.
+  [[nodiscard]] bool is_behind(const PartyName& party) const { return has_votes_ && record_.ballots.contains(party); }
+
+  void explain_departures() {
+    for (const round::Round& other : record_.rounds) {
+      if (other.state != round::State::kExpired || other.hash == r_.hash || other.ended_at < r_.opened_at) continue;
+      for (const round::Member& member : other.members) {
+        if (here_.contains(member.party) || is_behind(member.party) || !explained_.insert(member.party).second)
+          continue;
+        because(member.party.value +
+                " joined with a different plan and left: " + round::first_difference(r_.plan, other.plan) + ".");
+        out_.counts.emplace_back("1 joined with a different plan and left");
+      }
+    }
+  }
+
+  void explain_visits() {
+    for (const auto& [party, visit] : record_.visits) {
+      if (here_.contains(party) || explained_.contains(party) || is_behind(party) || visit.at < r_.opened_at) continue;
+      // It found its pre-deploy steps applied, and will return for these.
+      if (has_votes_ && compare_ids(visit.last_step, r_.plan.steps.back().id.value) >= 0) continue;
+      explained_.insert(party);
+      const std::string newest = visit.last_step.empty() ? "" : " (its newest migration is " + visit.last_step + ")";
+      because(party.value + " had nothing pending" + newest + "; it may be running an older image.");
+      out_.counts.push_back("1 with an older image" + newest);
+    }
+  }
+
+  [[nodiscard]] std::string waiting_for(std::size_t count) const {
+    if (count == 0) return {};
+    const std::string start = has_votes_ ? "Waiting for votes from " : "Waiting for ";
+    if (out_.missing.empty()) return start + count_of(count, "more party", "more parties") + ".";
+    if (out_.missing.size() > count) return start + std::to_string(count) + " of " + names_of(out_.missing) + ".";
+    return start + names_of(out_.missing) +
+           (out_.missing_unnamed > 0 ? " and " + std::to_string(out_.missing_unnamed) + " more" : "") + ".";
+  }
+
+  const round::Record& record_;
+  const round::Round& r_;
+  bool has_votes_ = false;  // a party counts without a process
+  std::set<PartyName> here_;
+  std::set<PartyName> explained_;  // missing for a known reason
+  std::string reasons_;
+  Cause out_;
+};
+
+}  // namespace
+
+Cause gathering_cause(const round::Record& record, const round::Round& r) { return Gathering(record, r).cause(); }
+
+}  // namespace syzygy::api

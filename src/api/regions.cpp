@@ -1,0 +1,86 @@
+#include "api/regions.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "round/support.h"
+
+namespace syzygy::api {
+namespace {
+
+using Regions = std::map<PartyName, Region>;
+
+void block(Regions& regions, const PartyName& party, const Step& step, std::string why) {
+  const auto found = regions.find(party);
+  if (found == regions.end() || !found->second.blocks_step.empty()) return;
+  found->second.blocks_step = step.id;
+  found->second.blocks = std::move(why);
+}
+
+void add_gate(const round::Record& record, const round::Round& r, Instant now, Regions& regions) {
+  if (record.gate.mode != round::GateMode::kEnforce) return;
+  const round::GateView gate = round::look_at_gate(record, r, now);
+  const Step& step = r.plan.steps[gate.step];
+  for (const round::Running& old : gate.holds) {
+    block(regions, old.party, step, old.release.value + (old.live > 0 ? " is running" : " may still be running"));
+  }
+  for (const PartyName& party : gate.rejected) block(regions, party, step, "its sidecar reports are being rejected");
+  for (const PartyName& party : gate.blind) block(regions, party, step, "no instance has ever reported");
+}
+
+void add_missing_votes(const round::Record& record, const round::Round& r, Instant now, Regions& regions) {
+  const round::Support support(record, r);
+  const std::size_t first = support.steps_with_quorum();
+  if (first == r.plan.steps.size()) return;
+  std::set<PartyName> counted;
+  for (const round::Support::Backer& backer : support.of(first)) counted.insert(backer.member->party);
+  for (const auto& [party, region] : regions) {
+    const bool expected = r.effective.roster.empty() || r.effective.roster.contains(party);
+    if (counted.contains(party) || region.excused || !expected) continue;
+    const bool voted = region.ballot != nullptr && region.ballot->is_current(now);
+    block(regions, party, r.plan.steps[first], voted ? "its vote does not include it" : "it has not voted");
+  }
+}
+
+}  // namespace
+
+std::vector<Region> regions_of(const round::Record& record, Instant now) {
+  Regions regions;
+  for (const auto& [party, ballot] : record.ballots) {
+    regions[party].ballot = &ballot;
+    regions[party].release = ballot.voter.release;
+  }
+  for (const PartyName& party : record.gate.reporters) regions.try_emplace(party);
+  for (const auto& [party, rejection] : record.gate.rejected) regions[party].rejected = true;
+  if (regions.empty()) return {};
+  for (round::Running& running : round::running(record.gate)) regions[running.party].running.push_back(running);
+  for (const auto& [party, visit] : record.visits) {
+    if (visit.release.empty()) continue;
+    Region& region = regions[party];
+    if (region.ballot == nullptr || visit.at > region.ballot->voter.joined_at) region.release = visit.release;
+  }
+
+  std::vector<const round::Round*> waiting;
+  for (const round::Round& r : record.rounds) {
+    if (r.state != round::State::kGathering || !round::is_gated(r.plan)) continue;
+    waiting.push_back(&r);
+    for (const PartyName& party : r.effective.roster) regions.try_emplace(party);
+  }
+  for (auto& [party, region] : regions) {
+    region.party = party;
+    region.excused = record.excuses.contains(party);
+  }
+  // The shortest plan has the oldest pending step.
+  std::ranges::sort(waiting, {}, [](const round::Round* r) { return std::pair{r->plan.steps.size(), r->generation}; });
+  for (const round::Round* r : waiting) {
+    add_gate(record, *r, now, regions);
+    add_missing_votes(record, *r, now, regions);
+  }
+  std::vector<Region> rows;
+  rows.reserve(regions.size());
+  for (auto& [party, region] : regions) rows.push_back(std::move(region));
+  return rows;
+}
+
+}  // namespace syzygy::api

@@ -1,0 +1,26 @@
+// regions.h - one row per party that votes or reports instances: what it runs, and which migration it holds back. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "round/gate.h"
+#include "round/round.h"
+
+namespace syzygy::api {
+
+struct Region {
+  PartyName party;
+  ReleaseName release;                    // that its latest vote or call named
+  const round::Ballot* ballot = nullptr;  // in the record; it may have ended
+  std::vector<round::Running> running;
+  StepId blocks_step;  // empty: none
+  std::string blocks;  // why
+  bool excused = false;
+  bool rejected = false;
+};
+
+// Sorted by party. Empty if no party has voted or reported.
+std::vector<Region> regions_of(const round::Record& record, Instant now);
+
+}  // namespace syzygy::api
