@@ -159,7 +159,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
   const bool past = record.past && &r == &*record.past;  // then the standings encode this (round/past.cpp)
   std::set<PartyName> waited, came, absent;
   for (const round::Member& member : r.members) {
-    const bool stayed = past ? member.standing == round::Standing::kLive : round::waited_in_vain(r, member);
+    const bool stayed = past ? member.standing == round::Standing::kLive : round::waited_until_deadline(r, member);
     if (stayed) waited.insert(member.party);
     (past && member.standing == round::Standing::kLapsed ? absent : came).insert(member.party);
   }

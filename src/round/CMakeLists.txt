@@ -1,6 +1,6 @@
-# THE HEART: pure. No I/O, threads, clock, randomness, logging.
+# Pure: no I/O, threads, clock, randomness or logging.
 syzygy_library(syzygy_round
-  applying.cpp attending.cpp ballots.cpp barrier.cpp barrier_codec.cpp binding.cpp codec.cpp compatibility.cpp draft.cpp election.cpp gate.cpp
-  gate_settings.cpp history.cpp invariants.cpp joining.cpp learning.cpp leases.cpp leaving.cpp operator.cpp past.cpp releases.cpp resync.cpp step.cpp
+  applying.cpp ballots.cpp barrier.cpp barrier_codec.cpp binding.cpp codec.cpp compatibility.cpp draft.cpp election.cpp gate.cpp
+  gate_settings.cpp history.cpp invariants.cpp joining.cpp learning.cpp leases.cpp leaving.cpp operator.cpp past.cpp presence.cpp releases.cpp resync.cpp step.cpp
   support.cpp view.cpp voting.cpp)
 target_link_libraries(syzygy_round PUBLIC syzygy_base)

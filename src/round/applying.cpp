@@ -1,4 +1,5 @@
-// Applying: what a claim found, how far a run is, how it ended. The table "Applier lost" of PROTOCOL.md is judge().
+// Applying: the findings of a claim, the progress of a run, and its result. assess_lost_run() implements the table
+// "Applier lost" of PROTOCOL.md.
 #include <algorithm>
 
 #include "round/planted.h"
@@ -15,7 +16,7 @@ Reply answer(Verdict verdict, const Round& round) {
   return reply;
 }
 
-// Invariant 16: only the right incarnation, and only under its present token.
+// Invariant 16: only the granted incarnation, and only under its current token.
 bool holds_grant(const Round& round, const IncarnationId& incarnation, Token token) {
   return round.grant && round.grant->incarnation == incarnation && round.grant->token == token;
 }
@@ -24,7 +25,7 @@ void decline(Draft& draft, const IncarnationId& incarnation) {
   const Instant until = draft.now + draft.settings.decline;
   for (Round& round : draft.record.rounds) {
     if (is_final(round.state) && !PLANTED(final_round_changes))
-      continue;  // it may still be a member of one that lingers
+      continue;  // it may still be a member of a lingering round
     for (Member& member : round.members) {
       if (member.incarnation == incarnation) member.declined_until = until;
     }
@@ -35,8 +36,8 @@ void decline(Draft& draft, const IncarnationId& incarnation) {
 }
 
 std::string listed(const std::vector<StepId>& steps) {
-  if (steps.empty()) return "nothing of it was committed";
-  std::string text = "committed and staying:";
+  if (steps.empty()) return "no migration was committed";
+  std::string text = "these migrations remain applied:";
   for (std::size_t i = 0; i < steps.size() && i < 20; ++i) text += (i == 0 ? " " : ", ") + steps[i].value;
   if (steps.size() > 20) text += " and " + std::to_string(steps.size() - 20) + " more";
   return text;
@@ -90,12 +91,12 @@ Reply indeterminate(Draft& draft, Round& round, const Grant& grant, const Findin
 
 std::string begun_and_not_finished(const Round& round, const Finding& finding) {
   const bool another = !finding.begun_by.empty() && finding.begun_by != round.id;
-  return "step " + finding.step.value + " runs outside a transaction; it was begun" +
-         (another ? " by round " + finding.begun_by.value : "") + " and not finished";
+  return "step " + finding.step.value + " runs outside a transaction and may be partly applied" +
+         (another ? " (started by round " + finding.begun_by.value + ")" : "");
 }
 
-// The first claim of a round: nothing of it has ever run.
-Reply judge_first(Draft& draft, Round& round, const Confirm& confirm) {
+// The first claim of a round, of which nothing has run yet.
+Reply assess_first_claim(Draft& draft, Round& round, const Confirm& confirm) {
   const Finding& finding = confirm.finding;
   const Grant grant = *round.grant;
   using Kind = Finding::Kind;
@@ -106,71 +107,70 @@ Reply judge_first(Draft& draft, Round& round, const Confirm& confirm) {
     return proceed(draft, round, confirm, finding.from_step);
   if (finding.kind == Kind::kNothing) {
     return conclude(draft, round, State::kSucceeded,
-                    found_under(grant, "nothing of this plan was pending any more", finding));
+                    found_under(grant, "all migrations of the plan were already applied", finding));
   }
   if (PLANTED(anything_succeeds)) {
     return conclude(draft, round, State::kSucceeded, found_under(grant, "something else was pending", finding));
   }
-  // A round that this record knows nothing of any more died in the middle of that step.
+  // A round that this record has lost died in the middle of that step.
   if (finding.kind == Kind::kBegun && !PLANTED(lost_rounds_step_run_again)) {
     return indeterminate(draft, round, grant, finding, begun_and_not_finished(round, finding));
   }
-  draft.end(round, State::kSuperseded, "something else is pending in the target than this plan; compute it again");
+  draft.end(round, State::kSuperseded, "the pending migrations differ from this plan; recompute the plan");
   return answer(Verdict::kStop, round);
 }
 
-// Resumes, where the claimant holds what is left; else leaves it to somebody who does; else it failed.
+// Resumes if the claimer has the remaining steps, or leaves them to a member that does. Otherwise the round fails.
 Reply resume(Draft& draft, Round& round, const Confirm& confirm, std::size_t from) {
   const Grant grant = *round.grant;
   if ((!grant.settle || PLANTED(settler_applies)) && holds_from(round, grant.incarnation) <= from)
     return proceed(draft, round, confirm, from);
-  const bool somebody_holds = std::ranges::any_of(round.members, [&](const Member& member) {
+  const bool another_has_them = std::ranges::any_of(round.members, [&](const Member& member) {
     return is_present(member) && member.may_apply && member.has_from <= from;
   });
-  if (somebody_holds) {
+  if (another_has_them) {
     round.remaining_from = from;
-    decline(draft,
-            grant.incarnation);  // or it would be sent to look again, at once and for as long as the other declines
+    decline(draft, grant.incarnation);  // or it would be re-elected in a loop while the other member declines
     draft.recover(
-        round, grant.party.value + " lacks the step " + round.plan.steps.at(from).id.value + "; somebody here has it");
+        round, grant.party.value + " lacks step " + round.plan.steps.at(from).id.value + ", which another party has");
     return answer(Verdict::kStop, round);
   }
   return conclude(draft, round, State::kFailed,
                   found_under(grant,
                               lost_applier(round) + " was lost before step " + round.plan.steps.at(from).id.value +
-                                  ", and nobody who has that step is here; " + listed(confirm.finding.committed),
+                                  ", and no waiting party has that step; " + listed(confirm.finding.committed),
                               confirm.finding));
 }
 
 // "Applier lost": a run reached APPLYING before this claim.
-Reply judge(Draft& draft, Round& round, const Confirm& confirm) {
+Reply assess_lost_run(Draft& draft, Round& round, const Confirm& confirm) {
   const Finding& finding = confirm.finding;
   const Grant grant = *round.grant;
   const bool over = round.last_run->fenced || round.last_run->ended || finding.sessions_gone;
   using Kind = Finding::Kind;
   if (finding.kind == Kind::kNothing) {
     return conclude(draft, round, State::kSucceeded,
-                    found_under(grant, "every step of the plan stands in the history", finding));
+                    found_under(grant, "all migrations of the plan are in the history", finding));
   }
-  // Before the sever: whatever was decided, nobody knows what that step has done, and the next round would run it
-  // again.
+  // This takes precedence over a sever: the step's effect is unknown, and the next round would run it again.
   if (finding.kind == Kind::kBegun && !(round.sever && PLANTED(sever_beats_begun))) {
     if (PLANTED(begun_step_resumed)) return resume(draft, round, confirm, 0);
     return indeterminate(draft, round, grant, finding, begun_and_not_finished(round, finding));
   }
   if (round.sever) {
     if (!over)
-      return indeterminate(draft, round, grant, finding, "severed, but the stopped run cannot be seen to have ended");
-    // Who could not look at the target's history did not see a begun step either, and has put nothing into the fence
-    // that would hold back a run which only stood still.
+      return indeterminate(draft, round, grant, finding,
+                           "the round was aborted, but its run is not confirmed to have stopped");
+    // A claimer that could not read the history would have missed a begun step, and has written no token that would
+    // stop a run that was only frozen.
     if (finding.kind == Kind::kUnknown && !round.plan.opaque && !PLANTED(sever_beats_unknown)) {
       return indeterminate(draft, round, grant, finding,
-                           "severed, and whoever looked could not compare its steps with the target's history");
+                           "the round was aborted, and its steps could not be compared with the database's history");
     }
     return conclude(
         draft, round, State::kFailed,
         found_under(grant,
-                    "severed by " + round.sever->actor + " (" + round.sever->reason + "); " + listed(finding.committed),
+                    "aborted by " + round.sever->actor + " (" + round.sever->reason + "); " + listed(finding.committed),
                     finding));
   }
   switch (finding.kind) {
@@ -178,7 +178,7 @@ Reply judge(Draft& draft, Round& round, const Confirm& confirm) {
       if (round.plan.opaque && round.plan.on_applier_lost == OnApplierLost::kRetry && over)
         return resume(draft, round, confirm, 0);
       return indeterminate(draft, round, grant, finding,
-                           lost_applier(round) + " was lost, and what it ran cannot be judged");
+                           lost_applier(round) + " was lost, and the result of its run cannot be checked");
     case Kind::kWhole:
     case Kind::kSuffix:
       if (round.last_run->fenced || round.last_run->ended || PLANTED(unfenced_resumed)) {
@@ -189,8 +189,7 @@ Reply judge(Draft& draft, Round& round, const Confirm& confirm) {
       if (!over) {
         return indeterminate(
             draft, round, grant, finding,
-            lost_applier(round) +
-                " was lost during a run that no fence guards, and its sessions are not seen to be gone");
+            lost_applier(round) + " was lost during an unfenced run, and its database sessions may still be running");
       }
       return conclude(draft, round, State::kFailed,
                       found_under(grant, lost_applier(round) + " was lost; " + listed(finding.committed), finding));
@@ -203,7 +202,7 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
   Round* round = draft.find(confirm.round);
   if (round == nullptr) {
     return refused(ErrorCode::kNotFound, "ROUND_UNKNOWN",
-                   "target " + draft.record.target.value + " has no round " + confirm.round.value + " any more");
+                   "target " + draft.record.target.value + " no longer has round " + confirm.round.value);
   }
   const Token claimed = PLANTED(stale_claim_counts) && round->grant ? round->grant->token : confirm.token;
   if (round->state != State::kElected || !holds_grant(*round, confirm.request.incarnation, claimed)) {
@@ -216,9 +215,8 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
     }
     const Token known = draft.record.token;
     draft.raise_token(confirm.row_token, round);
-    draft.recover(*round,
-                  "the target refused the claim: its row holds token " + std::to_string(confirm.row_token.value));
-    look_at_row(draft, confirm.row_token, known, grant.party);
+    draft.recover(*round, "the claim was refused: the fence row has token " + std::to_string(confirm.row_token.value));
+    check_fence_row(draft, confirm.row_token, known, grant.party);
     return answer(Verdict::kStop, *round);
   }
   if (confirm.claim == Claim::kDeclined) {
@@ -244,13 +242,13 @@ Reply on_confirm(Draft& draft, const Confirm& confirm) {
   event.token = grant.token;
   if (!PLANTED(outcome_ignored) && finding.kind == Finding::Kind::kOutcome && finding.outcome &&
       finding.outcome->round == round->id && !(round->sever && PLANTED(sever_beats_outcome))) {
-    Outcome outcome = found_under(grant, "this round's outcome stands in the target", finding);
+    Outcome outcome = found_under(grant, "the round's outcome was found in the database", finding);
     outcome.in_target = true;
     outcome.token = finding.outcome->token;
     if (round->last_run) outcome.applier = round->last_run->party;
     return conclude(draft, *round, finding.outcome->state, std::move(outcome));
   }
-  return round->last_run ? judge(draft, *round, confirm) : judge_first(draft, *round, confirm);
+  return round->last_run ? assess_lost_run(draft, *round, confirm) : assess_first_claim(draft, *round, confirm);
 }
 
 Reply on_progress(Draft& draft, const Progressed& progressed) {
@@ -284,11 +282,11 @@ Reply on_report(Draft& draft, const Report& report) {
   };
   if (round == nullptr) {
     return refused(ErrorCode::kNotFound, "ROUND_UNKNOWN",
-                   "target " + draft.record.target.value + " has no round " + report.round.value + " any more");
+                   "target " + draft.record.target.value + " no longer has round " + report.round.value);
   }
   const Token reported = PLANTED(stale_report_counts) && round->grant ? round->grant->token : report.token;
   const bool current = round->state == State::kApplying && holds_grant(*round, report.request.incarnation, reported);
-  // The old applier may still say how it ended while nobody was given a higher token.
+  // The previous applier may still report until a higher token is granted.
   const bool last = round->state == State::kRecovering && round->last_run && round->last_run->token == report.token &&
                     round->last_run->incarnation == report.request.incarnation &&
                     (draft.record.token == report.token || PLANTED(late_report_counts));
@@ -308,7 +306,7 @@ Reply on_report(Draft& draft, const Report& report) {
       break;
     case RunResult::kFailed:
       if (round->sever)
-        outcome.message = "severed by " + round->sever->actor + " (" + round->sever->reason + "); " + outcome.message;
+        outcome.message = "aborted by " + round->sever->actor + " (" + round->sever->reason + "); " + outcome.message;
       draft.conclude(*round, State::kFailed, std::move(outcome));
       break;
     case RunResult::kIndeterminate:
@@ -316,7 +314,7 @@ Reply on_report(Draft& draft, const Report& report) {
       break;
     case RunResult::kChanged:
       round->last_run->ended = round->last_run->ended || report.session_ended;
-      if (current) draft.recover(*round, "the history already holds a step of this plan: it is compared anew");
+      if (current) draft.recover(*round, "the history changed during the run; the steps will be compared again");
       break;
     case RunResult::kFencedOut: {
       if (PLANTED(fenced_out_fails)) {
@@ -331,7 +329,7 @@ Reply on_report(Draft& draft, const Report& report) {
       draft.raise_token(report.row_token, round);
       if (current)
         draft.recover(*round, "the applier was fenced out by token " + std::to_string(report.row_token.value));
-      look_at_row(draft, report.row_token, known, round->last_run->party);
+      check_fence_row(draft, report.row_token, known, round->last_run->party);
       break;
     }
   }

@@ -41,13 +41,13 @@ Past past_of(const Record& record, std::uint32_t present) {
   return past;
 }
 
-// The record while a batch is folded into it, with what would be too slow to look up in its lists.
+// The record while a batch is applied to it, with indexes for lookups that would be too slow in its lists.
 class Fold {
  public:
   Fold(Record record, std::size_t commands, Instant now, const Settings& settings)
       : record_(std::move(record)), settings_(settings) {
     record_.now = std::max(record_.now, now);
-    record_.arrivals.reserve(record_.arrivals.size() + commands);  // the index holds on to their names
+    record_.arrivals.reserve(record_.arrivals.size() + commands);  // the indexes point into these strings
     index();
   }
 
@@ -61,7 +61,7 @@ class Fold {
   Reply apply(const Grace& grace);
   Reply apply(const Leave& leave);
 
-  // Of a generation that waits: whoever fell silent is not counted any more.
+  // Removes the arrivals whose lease has expired, if the generation is waiting.
   void end_leases();
 
   [[nodiscard]] const Record& record() const { return record_; }
@@ -71,7 +71,7 @@ class Fold {
 
  private:
   [[nodiscard]] bool takes_arrivals() const;
-  // What `incarnation` is told of the present generation.
+  // The reply to `incarnation` about the current generation.
   [[nodiscard]] Reply told(const IncarnationId& incarnation) const {
     return view(past_of(record_, present()), incarnation);
   }
@@ -91,7 +91,7 @@ class Fold {
   const Settings& settings_;
   std::unordered_map<std::string_view, std::size_t> by_incarnation_;
   std::unordered_map<std::string_view, std::size_t> parties_;  // how many incarnations each has here
-  bool leases_ended_ = false;                                  // of this instant, by which all of a step is judged
+  bool leases_ended_ = false;                                  // once per step, which has a single instant
   std::vector<Past> ended_;
 };
 
@@ -131,7 +131,7 @@ void Fold::forget(const std::function<bool(const Arrival&)>& gone) {
   moved();
 }
 
-// Whether whoever comes now belongs to the present generation, or to the next one.
+// Whether a new arrival belongs to the current generation.
 bool Fold::takes_arrivals() const {
   switch (record_.state) {
     case State::kWaiting:
@@ -183,18 +183,18 @@ void Fold::end(State state) {
   ended_.push_back(past_of(record_, present()));
 }
 
-// What neither an enter nor a sever may do, whatever the generation's state.
+// Validates an enter or a sever, in any state of the generation.
 std::optional<Reply> Fold::refuse(std::uint32_t quorum, const PartyName& party, const IncarnationId& incarnation) {
   if (quorum == 0 || quorum > settings_.parties_max) {
     return refused(ErrorCode::kInvalidArgument, "QUORUM_INVALID",
-                   "a quorum of " + number(quorum) + " cannot be: give the number of parties, 1 to " +
+                   "invalid quorum " + number(quorum) + ": the number of parties must be from 1 to " +
                        number(settings_.parties_max),
                    {{"quorum", number(quorum)}, {"parties_max", number(settings_.parties_max)}});
   }
   if (const Arrival* known = find(incarnation); known != nullptr && known->party != party) {
     return refused(ErrorCode::kFailedPrecondition, "INCARNATION_REUSED",
                    "this incarnation has already entered barrier \"" + record_.name + "\" as party \"" +
-                       known->party.value + "\"; give every entering an incarnation of its own",
+                       known->party.value + "\"; use a new incarnation ID each time a party enters",
                    {{"party", known->party.value}});
   }
   return std::nullopt;
@@ -212,12 +212,12 @@ Reply Fold::mismatch(std::uint32_t quorum) const {
     }
     names += (names.empty() ? "" : ", ") + party;
   }
-  return refused(ErrorCode::kFailedPrecondition, "QUORUM_MISMATCH",
-                 "barrier \"" + record_.name + "\" waits for " + number(record_.quorum) + " parties, as " + names +
-                     " said, and not for " + number(quorum) +
-                     "; let all parties give the same number (who has gone without a word is forgotten when its lease "
-                     "is over)",
-                 {{"yours", number(quorum)}, {"theirs", number(record_.quorum)}, {"parties", names}});
+  return refused(
+      ErrorCode::kFailedPrecondition, "QUORUM_MISMATCH",
+      "barrier \"" + record_.name + "\" is waiting for " + number(record_.quorum) + " parties (set by " + names +
+          "), not " + number(quorum) +
+          "; use the same quorum in all parties. A party that exited without leaving counts until its lease expires",
+      {{"yours", number(quorum)}, {"theirs", number(record_.quorum)}, {"parties", names}});
 }
 
 Reply Fold::apply(const Enter& enter) {
@@ -235,7 +235,7 @@ Reply Fold::apply(const Enter& enter) {
 
   if (!takes_arrivals()) open_generation(enter.quorum);
   if (record_.state == State::kWaiting) {
-    // A party that is alone here with itself may correct its number.
+    // A party that is alone in the generation may correct its N.
     if (enter.quorum != record_.quorum && parties_.size() == 1 && parties_.contains(enter.party.value)) {
       forget([](const Arrival&) { return true; });
     }
@@ -263,11 +263,11 @@ Reply Fold::apply(const Await& await) {
   if (await.generation == record_.generation && record_.state == State::kWaiting && record_.generation.value != 0) {
     Arrival* known = find(await.incarnation);
     if (known == nullptr) {
-      return refused(ErrorCode::kFailedPrecondition, "LEASE_LOST",
-                     "generation " + number(await.generation.value) + " of barrier \"" + record_.name +
-                         "\" does not count this incarnation (any more): it was silent for longer than its lease, or "
-                         "never entered; enter again",
-                     {{"generation", number(await.generation.value)}});
+      return refused(
+          ErrorCode::kFailedPrecondition, "LEASE_LOST",
+          "generation " + number(await.generation.value) + " of barrier \"" + record_.name +
+              "\" does not count this incarnation: its lease expired, or it never entered; enter the barrier again",
+          {{"generation", number(await.generation.value)}});
     }
     known->lease_until = std::max(known->lease_until, record_.now + known->lease_ttl);
     known->graced = false;
@@ -285,7 +285,7 @@ Reply Fold::apply(const Sever& sever) {
     if (const Past* past = past_with(sever.incarnation)) return view(*past, sever.incarnation);
     if (!takes_arrivals()) open_generation(sever.quorum);
     if (record_.state == State::kWaiting && record_.arrivals.empty()) record_.quorum = sever.quorum;
-    // A full generation can still be given up; the severer is then simply not on its list.
+    // A full generation can still be severed. The severing party is then not listed.
     const bool room = record_.arrivals.size() < settings_.arrivals_max;
     if (room) arrive(sever.party, sever.incarnation, Duration{0});
   }
@@ -320,7 +320,7 @@ Reply Fold::apply(const Grace& grace) {
   return {};
 }
 
-// The invariants of a barrier, on the way out of every step. Empty: all hold.
+// Checked after every step. Returns the first invariant that fails; empty if all hold.
 std::string broken_invariant(const Record& before, const Record& after, const std::vector<Past>& ended,
                              std::span<const Reply> replies) {
   if (after.revision < before.revision) return "the revision fell";
@@ -339,31 +339,31 @@ std::string broken_invariant(const Record& before, const Record& after, const st
   switch (after.state) {
     case State::kWaiting:
       if (present > 0 && present >= after.quorum) return "a complete generation waits";
-      if (!after.completed_by.empty()) return "a waiting generation was completed by somebody";
+      if (!after.completed_by.empty()) return "a waiting generation is marked as completed";
       for (const Arrival& arrival : after.arrivals) {
-        if (arrival.lease_until <= after.now) return "a waiting generation counts a party whose lease is over";
+        if (arrival.lease_until <= after.now) return "a waiting generation counts a party whose lease has expired";
       }
       break;
     case State::kOpen:
       if (present < after.quorum || after.quorum == 0) return "a generation opened without its quorum";
       if (!std::ranges::binary_search(incarnations, std::string_view(after.completed_by.value)))
-        return "an open generation was completed by nobody in it";
+        return "an open generation was not completed by one of its members";
       break;
     case State::kSevered:
-      if (!after.completed_by.empty()) return "a severed generation was completed by somebody";
+      if (!after.completed_by.empty()) return "a severed generation is marked as completed";
       break;
   }
   if (before.generation == after.generation) {
     if (before.state != State::kWaiting &&
         (after.state != before.state || after.reason != before.reason || after.completed_by != before.completed_by ||
          after.ended_at != before.ended_at || after.quorum != before.quorum)) {
-      return "a generation that was over changed";
+      return "a finished generation changed";
     }
     if (before.state == State::kWaiting && after.quorum != before.quorum) {
       for (const Arrival& arrival : after.arrivals) {
         if (std::ranges::any_of(before.arrivals,
                                 [&](const Arrival& a) { return a.incarnation == arrival.incarnation; })) {
-          return "the quorum changed under those who wait";
+          return "the quorum changed while parties were waiting";
         }
       }
     }
@@ -371,11 +371,11 @@ std::string broken_invariant(const Record& before, const Record& after, const st
     for (const Past& past : after.past) {
       if (past.generation == before.generation &&
           (past.state != before.state || past.reason != before.reason || past.completed_by != before.completed_by)) {
-        return "a generation that was over changed";
+        return "a finished generation changed";
       }
     }
   }
-  // Those who were there before keep their order, and were looked at when they came.
+  // Earlier arrivals keep their order, and were checked when they arrived.
   std::vector<const Arrival*> newcomers;
   auto known = before.generation == after.generation ? before.arrivals.begin() : before.arrivals.end();
   for (const Arrival& arrival : after.arrivals) {
@@ -405,9 +405,9 @@ std::string broken_invariant(const Record& before, const Record& after, const st
   for (const Reply& reply : replies) {
     if (reply.error) continue;
     if (reply.completed_by_you && reply.state != State::kOpen)
-      return "somebody completed a generation that is not open";
+      return "a reply claims to have completed a generation that is not open";
     const auto it = over.find(reply.generation);
-    if (it != over.end() && it->second != reply.state) return "two are told different things of one generation";
+    if (it != over.end() && it->second != reply.state) return "replies disagree about one generation";
   }
   return {};
 }
@@ -439,7 +439,7 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   decision.ended = fold.take_ended();
   decision.record = fold.take_record();
 
-  // Whoever came early in the batch hears how its generation ended later in it.
+  // Early replies in the batch report how their generation ended later in it.
   for (std::size_t i = 0; i < commands.size(); ++i) {
     Reply& reply = decision.replies[i];
     if (reply.error || reply.state != State::kWaiting || reply.generation.value == 0) continue;
@@ -503,8 +503,8 @@ Reply view(const Record& record, Generation generation, const IncarnationId& inc
   }
   return refused(ErrorCode::kNotFound, "GENERATION_UNKNOWN",
                  "barrier \"" + record.name + "\" is at generation " + number(record.generation.value) +
-                     " and knows nothing of generation " + number(generation.value) +
-                     (generation < record.generation ? " any more" : "") + "; enter to take part in the present one",
+                     (generation < record.generation ? " and no longer has generation " : " and has no generation ") +
+                     number(generation.value) + "; enter the barrier to join the current one",
                  {{"generation", number(generation.value)}, {"present_generation", number(record.generation.value)}});
 }
 

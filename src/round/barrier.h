@@ -1,13 +1,12 @@
-// barrier.h - the plain barrier: N parties enter, all are released, nobody applies. For callers with a namespace and a
-// number.
+// barrier.h - the plain barrier: N parties enter, all are released, and nothing is applied. For callers that have only
+// a namespace and a number.
 //
-// As pure as step.h, and much smaller. A generation is WAITING until N distinct parties are in it (OPEN) or one severs
-// it (SEVERED). A severer counts as an arrival: those who still come to a severed generation are told so, until N have
-// arrived or it has lingered; after that, as after an OPEN one, the next enter starts a new generation. An incarnation
-// is one entering: entering again with it changes nothing and tells how that entering stands, also when its generation
-// is over. A party counts once, however many incarnations it has. One whose lease ends while the generation waits, or
-// who leaves, is not counted any more. Where a party that is alone in a generation comes again with another N, that
-// counts. A generation that waits for nobody any more takes its number from whoever enters next.
+// Pure, like step.h. A generation is WAITING until N distinct parties have entered (OPEN) or one severs it (SEVERED).
+// The severing party counts as an arrival, and later arrivals receive SEVERED until N have arrived or the linger time
+// ends. After that, or after OPEN, the next enter starts a new generation. An incarnation enters once: repeating the
+// call changes nothing and returns the state of its generation, even a finished one. A party counts once, however many
+// incarnations it has, and stops counting if it leaves or its lease expires while the generation waits. A party that is
+// alone in a generation may change N, and an empty generation takes its N from the next arrival.
 #pragma once
 
 #include <cstddef>
@@ -28,18 +27,18 @@ namespace syzygy::barrier {
 enum class State : std::uint8_t { kWaiting, kOpen, kSevered };
 std::string_view to_string(State state);  // "waiting", "open", "severed"
 
-// One incarnation in the present generation. Its lease matters only while that waits.
+// One incarnation in the current generation. Its lease matters only while the generation is WAITING.
 struct Arrival {
   PartyName party;
   IncarnationId incarnation;
   Duration lease_ttl{0};
   Instant lease_until;
-  bool graced = false;  // its present lease was already extended after a restart
+  bool graced = false;  // the current lease was already extended after a restart
 
   friend bool operator==(const Arrival&, const Arrival&) = default;
 };
 
-// A generation that is over, for waiters that come back after the next one began.
+// A finished generation, kept for waiters that return after the next one has started.
 struct Past {
   Generation generation;
   State state = State::kOpen;
@@ -53,17 +52,17 @@ struct Past {
   friend bool operator==(const Past&, const Past&) = default;
 };
 inline constexpr std::size_t kPastGenerationsMax = 16;
-inline constexpr std::size_t kPastMembersMax = 4'096;  // of all of them together: the oldest lose theirs first
+inline constexpr std::size_t kPastMembersMax = 4'096;  // in total; the oldest generations lose theirs first
 
 struct Record {
   std::string name;
-  Revision revision;      // rises with every change that a waiter can see
-  Generation generation;  // 0: nobody ever came
+  Revision revision;      // increases with every change that a waiter can see
+  Generation generation;  // 0: never entered
   State state = State::kWaiting;
   std::uint32_t quorum = 0;  // fixed by the first arrival of the generation
   std::vector<Arrival> arrivals;
-  IncarnationId completed_by;  // of an OPEN one
-  std::string reason;          // of a SEVERED one
+  IncarnationId completed_by;  // if OPEN
+  std::string reason;          // if SEVERED
   Instant now;
   Instant ended_at;
   std::vector<Past> past;  // newest first
@@ -84,27 +83,27 @@ struct Enter {
   std::uint32_t quorum = 0;
   PartyName party;
   IncarnationId incarnation;
-  Duration lease{0};  // 0: Settings::lease; longer than Settings::lease_max: that
+  Duration lease{0};  // 0: Settings::lease. Capped at Settings::lease_max
 };
 struct Await {
   Generation generation;
   IncarnationId incarnation;
 };
-// Accepted whatever N the others gave: who gives up gives up.
+// Accepted even if its N differs from the generation's.
 struct Sever {
   std::uint32_t quorum = 0;
   PartyName party;
   IncarnationId incarnation;
   std::string reason;
 };
-// The process ends: it is not counted any more, unless its generation is over.
+// The process exits and no longer counts, unless its generation has finished.
 struct Leave {
   IncarnationId incarnation;
 };
-// Time passed: leases end. Any command does the same first.
+// Expires leases. Every other command does this first.
 struct Tick {};
-// The daemon started, or the clock stepped: each live lease gets one full term, once per boot id and lease. In a batch
-// it must come first: leases are judged after it.
+// The daemon started, or the clock jumped: each live lease gets one full term, once per boot ID and lease. It must be
+// first in its batch, because leases expire after it.
 struct Grace {
   std::string boot;
 };
@@ -126,34 +125,34 @@ struct Reply {
 
 struct Decision {
   Record record;
-  std::vector<Reply> replies;      // one for each command; those of a generation that ended in this batch say so
+  std::vector<Reply> replies;      // one per command, with the generation's state at the end of the batch
   std::vector<Past> ended;         // every generation that ended in this batch, without its members
   std::optional<Instant> wake_at;  // the next instant at which a Tick changes something
   bool changed = false;            // the record differs from the one given: it must be committed before any reply
-  std::string broken;              // not empty: the invariant that failed, in words; nothing of this may be committed
+  std::string broken;              // the invariant that failed; if not empty, commit nothing
 };
 
 Decision step(Record record, std::span<const Command> commands, Instant now, const Settings& settings);
 
-// Somebody waits there, or it was over less than Settings::linger ago: worth showing.
+// Whether a party is waiting, or the generation finished less than Settings::linger ago.
 bool is_live(const Record& record, Instant now, const Settings& settings);
 
-// The parties of the present generation, each once, in the order of their names.
+// The distinct parties of the current generation, sorted by name.
 std::vector<PartyName> parties(const Record& record);
 
-// What `incarnation` is told of `generation` as the record stands: how a waiter is answered when the record moved.
+// The reply for a waiter of `generation`, from the record's current state.
 Reply view(const Record& record, Generation generation, const IncarnationId& incarnation);
 
-// The same of a generation that is over.
+// The same for a finished generation.
 Reply view(const Past& past, const IncarnationId& incarnation);
 
 inline constexpr std::uint64_t kRecordVersion = 2;
 
 std::string encode(const Record& record);
-// Errors: kDataLoss, reasons RECORD_NEWER, RECORD_OLDER (of before 0.1.0) and RECORD_CORRUPT.
+// Errors: kDataLoss, reasons RECORD_NEWER, RECORD_OLDER (written before 0.1.0) and RECORD_CORRUPT.
 Result<Record> decode(std::string_view bytes);
 
-// What a replay file holds.
+// The encoding used in replay files.
 std::string encode(const Command& command);
 Result<Command> decode_command(std::string_view bytes);
 

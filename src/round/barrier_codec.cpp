@@ -1,4 +1,4 @@
-// The barrier's bytes: encode() and decode() of barrier.h.
+// encode() and decode() of barrier.h.
 #include <limits>
 #include <utility>
 
@@ -80,8 +80,10 @@ Past read_past(Reader& in) {
 }
 
 std::unexpected<Error> corrupt(std::string what) {
-  return failure(ErrorCode::kDataLoss, "RECORD_CORRUPT",
-                 std::move(what) + " cannot be decoded: its bytes were damaged, or written by something else");
+  return failure(
+      ErrorCode::kDataLoss, "RECORD_CORRUPT",
+      std::move(what) +
+          " cannot be decoded: it is damaged, or was not written by syzygyd; restore the store from a backup");
 }
 
 }  // namespace
@@ -112,14 +114,14 @@ Result<Record> decode(std::string_view bytes) {
   if (in.ok() && version > kRecordVersion) {
     return failure(ErrorCode::kDataLoss, "RECORD_NEWER",
                    "this barrier was written by a newer syzygyd (record version " + std::to_string(version) +
-                       "; this program knows up to " + std::to_string(kRecordVersion) + "): run the newer program",
+                       "; this daemon reads up to " + std::to_string(kRecordVersion) + "); upgrade this daemon",
                    {{"version", std::to_string(version)}, {"known", std::to_string(kRecordVersion)}});
   }
   if (version == 0) return corrupt("a barrier's record");
   if (version == 1) {
     return failure(ErrorCode::kDataLoss, "RECORD_OLDER",
-                   "this barrier was written by a syzygyd of before 0.1.0, whose barriers this program does not read: "
-                   "use a barrier of another name, or begin with an empty store");
+                   "this barrier was written by a syzygyd older than 0.1.0 and cannot be read; use another barrier "
+                   "name, or start with an empty store");
   }
   Record record;
   record.name = in.string();

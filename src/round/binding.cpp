@@ -1,4 +1,4 @@
-// Which database a target is (PROTOCOL.md, "A target is one application in one database").
+// Binds a target to its database (PROTOCOL.md, "Database identity").
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -11,29 +11,29 @@
 namespace syzygy::round {
 namespace {
 
-// Where the id was minted; empty: an older client did, or the server does not say where it is.
+// The location where the ID was generated. Empty for an older client, or if the server does not reveal it.
 std::string_view place_of(const Binding& binding) {
   const std::string_view id = binding.minted_id;
   return id.substr(std::min(id.find('@'), id.size()));
 }
 
-// A server has one database of a name at a time, and a path leads to one file. (A file's system is no server.)
+// A database name on a server, or a file's location, holds one database at a time. "sqlite" is not a server's ID.
 bool at_one_place(const Binding& a, const Binding& b) {
   if (a.application != b.application || a.database != b.database || a.system_id != b.system_id) return false;
   const bool on_a_server = !a.system_id.empty() && a.system_id != "sqlite";
   return on_a_server || (!place_of(a).empty() && place_of(a) == place_of(b));
 }
 
-// As a life that may be over, beside those of the record.
+// The database's entry in Record::former.
 std::string life_of(const Binding& binding) { return "database " + binding.minted_id; }
 
-// Another database took its place here: a join that was long under way does not undo that.
+// Whether the database was replaced earlier. A delayed join must not undo that.
 bool is_over(const Record& record, const Binding& binding) {
   return !PLANTED(gone_database_returns) && std::ranges::find(record.former, life_of(binding)) != record.former.end();
 }
 
-// The database that the target was bound to is gone, and this one was made in its place: nothing was ever claimed in
-// it, and no other party is here with the old one. (Two servers may be copies of each other, and both be live.)
+// Whether the joiner's database is a recreation of the bound one: nothing was ever claimed in it, and no other party is
+// waiting with the old one. (Two live servers may be copies of each other.)
 bool replaces(const Record& record, const Join& join) {
   if (PLANTED(any_database_replaces)) return true;
   if (!at_one_place(*record.binding, *join.binding) || is_over(record, *join.binding)) return false;
@@ -45,21 +45,21 @@ bool replaces(const Record& record, const Join& join) {
   });
 }
 
-// What was run in a database that is gone can do nothing more, and what it left is gone as well. (Of a wrapped tool
-// nobody knows where it goes on.)
+// A run in a dropped database has ended, and its effects are gone. A wrapped tool is the exception, because it may
+// continue in the new database.
 void end_with_the_database(Draft& draft, const Join& join) {
   Round* held = draft.holder();
   if (held == nullptr || held->plan.opaque || PLANTED(unknown_outlives_database)) return;
   if (held->last_run) held->last_run->ended = true;
   if (held->state != State::kIndeterminate) return;
   Outcome outcome;
-  outcome.message = "the database in which it ran is gone, and with it what it left: " + join.party.value +
-                    " came with one that was made anew";
+  outcome.message =
+      "the database in which the round ran was dropped; " + join.party.value + " joined with a recreated one";
   if (held->last_run) outcome.applier = held->last_run->party;
   if (held->last_run) outcome.token = held->last_run->token;
   draft.conclude(*held, State::kFailed, std::move(outcome));
   if (!draft.broken.empty()) return;
-  // Nobody has to hear of that before he may go on.
+  // No party needs to acknowledge this failure.
   std::set<PartyName> parties{join.party};
   for (const Member& member : held->members) parties.insert(member.party);
   for (const PartyName& party : parties) {
@@ -78,8 +78,8 @@ std::string named(const Binding& binding) {
 void bind(Draft& draft, const Binding& binding, Event said) {
   Record& record = draft.record;
   const bool another = record.binding && record.binding->minted_id != binding.minted_id;
-  if (another) remember_life(record, life_of(*record.binding));
-  std::erase(record.former, life_of(binding));  // an operator brings it back
+  if (another) remember_ended(record, life_of(*record.binding));
+  std::erase(record.former, life_of(binding));  // an operator may bind a former database again
   record.binding = binding;
   Event& event = draft.note(EventKind::kBound);
   event.party = std::move(said.party);
@@ -94,14 +94,14 @@ void bind(Draft& draft, const Binding& binding, Event said) {
   record.gate.opened.reset();
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering) continue;
-    for (Member& member : round.members) end_vote(draft, round, member, "it voted for another database");
+    for (Member& member : round.members) end_vote(draft, round, member, "its vote was for another database");
   }
   for (const Round& round : record.rounds) {
     if (!is_final(round.state)) continue;
     draft.note(EventKind::kRoundRetired, &round).to = round.state;
     keep_past(record, round);
   }
-  if (record.past) {  // the names stay, what became of the other database does not
+  if (record.past) {  // keep the party names, but not the other database's outcome
     record.past->state = State::kSuperseded;
     record.past->outcome.reset();
   }
@@ -121,16 +121,16 @@ std::optional<Reply> check_binding(Draft& draft, const Join& join) {
     return std::nullopt;
   }
   if (replaces(record, join)) {
-    said.text = "to " + where + ", which was made anew";
+    said.text = "to " + where + ", which was recreated";
     bind(draft, *join.binding, std::move(said));
     end_with_the_database(draft, join);
     return std::nullopt;
   }
   return refused(ErrorCode::kFailedPrecondition, "TARGET_MISMATCH",
-                 "the target " + record.target.value + " is bound to the database " + named(*record.binding) +
-                     ", but " + join.party.value + " came with " + named(*join.binding) +
-                     "; give the other database a target name of its own, or, if it has taken the place of the first: "
-                     "syzygy target rebind " +
+                 "target " + record.target.value + " is bound to database " + named(*record.binding) + ", but " +
+                     join.party.value + " joined with " + named(*join.binding) +
+                     "; use a separate target name for each database or, if this one replaces the first, run syzygy "
+                     "target rebind " +
                      record.target.value + " --database URL --reason \"...\"",
                  {{"bound", named(*record.binding)}, {"presented", named(*join.binding)}});
 }

@@ -13,9 +13,9 @@ constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of vo
 constexpr std::uint64_t kCommandVersion = 7;
 
 std::unexpected<Error> corrupt(std::string_view what) {
-  return failure(
-      ErrorCode::kDataLoss, "RECORD_CORRUPT",
-      "a stored " + std::string(what) + " is malformed; restore the store from a backup, or remove it if nothing runs");
+  return failure(ErrorCode::kDataLoss, "RECORD_CORRUPT",
+                 "a stored " + std::string(what) +
+                     " is malformed; restore the store from a backup, or delete the store if no migration is running");
 }
 
 // The bytes of one versioned value.
@@ -34,8 +34,8 @@ Result<T> decode_versioned(std::string_view what, std::uint64_t version, std::st
   if (decoder.in.ok() && found > version) {
     return failure(ErrorCode::kDataLoss, "RECORD_NEWER",
                    "a stored " + std::string(what) + " has version " + std::to_string(found) +
-                       ", this program reads up to " + std::to_string(version) +
-                       "; run the newer syzygyd that wrote it");
+                       ", but this daemon reads up to " + std::to_string(version) +
+                       "; upgrade this daemon to the version that wrote it");
   }
   T value;
   decoder.version = found;
@@ -71,7 +71,7 @@ bool needs_version_6(const Record& record) {
          std::ranges::any_of(record.guests, of_member) || std::ranges::any_of(gate.presences.all(), of_presence);
 }
 
-// The lowest version that can say what the record holds.
+// The lowest version that can represent the record.
 std::uint64_t version_of(const Record& record) {
   if (needs_version_6(record)) return 6;
   const auto active = [](const Round& round) { return round.progress && round.progress->activity; };
@@ -94,7 +94,7 @@ std::uint64_t version_of(const Record& record) {
 
 std::uint64_t version_of(const Event& event) { return event.kind > EventKind::kResyncEnded ? 3 : 2; }
 
-// Likewise: a repeated request is known by these bytes, also by a daemon of another version.
+// Also the lowest version, because daemons of different versions identify a repeated request by these bytes.
 std::uint64_t version_of(const Command& command) {
   if (const auto* set = std::get_if<SetTarget>(&command)) return set->archive ? 7 : set->known_only ? 4 : 3;
   if (const auto* progressed = std::get_if<Progressed>(&command)) return progressed->activity ? 6 : 3;

@@ -1,6 +1,6 @@
-// codec.h - Record <-> versioned bytes. A newer version than this program knows is refused, naming both; a malformed
-// record too. A record is written in the lowest version that can say it: while daemons are replaced one by one, those
-// that wait for their turn still read all but what they would misread.
+// codec.h - Record <-> versioned bytes. A malformed record, or one of a newer version, is refused. A record is written
+// in the lowest version that can represent it, so that during a rolling upgrade the older daemons can read every record
+// that they would not misinterpret.
 #pragma once
 
 #include <string>

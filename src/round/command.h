@@ -1,7 +1,7 @@
-// command.h - everything that can be asked of a target, as plain values.
+// command.h - every request to a target, as plain values.
 //
-// What a command needs from outside (a fresh round id, say) is in it: step() draws nothing. Names were validated before
-// (api/). A command with a RequestId is executed at most once; its retry is answered alike.
+// A command carries everything that it needs from outside, such as a fresh round ID: step() generates nothing. Names
+// have been validated (api/). A command with a RequestId is executed at most once, and a retry gets the same answer.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 
 namespace syzygy::round {
 
-// (incarnation, sequence): one mutating request of an incarnation is in flight at a time, sequences rise.
+// An incarnation has one mutating request in flight at a time, and its sequence numbers increase.
 struct RequestId {
   IncarnationId incarnation;
   std::uint64_t sequence = 0;
@@ -23,26 +23,26 @@ struct RequestId {
   friend bool operator==(const RequestId&, const RequestId&) = default;
 };
 
-// What the joiner read in the target, in one snapshot with what is pending.
+// What the joiner read in the target, in the same snapshot as its pending steps.
 struct Snapshot {
   Token token;
   std::optional<TargetOutcome> last_outcome;
-  std::vector<Step> recent;  // the newest steps that stand in its history
+  std::vector<Step> recent;  // the newest entries of the history
   std::string last_step;
-  std::vector<StepId> standing;  // the newest of all that stands there, newest last; empty: an older client
+  std::vector<StepId> standing;  // the newest applied steps, newest last; empty: an older client
   bool standing_all = false;
   std::optional<std::vector<ListedStep>> applied = {};  // the whole history; nullopt: the client does not list it
 
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 
-// A round as a client, or a daemon, saw it last.
+// A round as a client or daemon last saw it.
 struct RememberedRound {
   RoundId id;
   Plan plan;
   Quorum quorum;
   State state = State::kGathering;
-  IncarnationId applier;  // of the last grant that it saw; empty: none
+  IncarnationId applier;  // of the last grant seen; empty: none
   PartyName applier_party;
   Token token;  // of that grant
   bool fenced = false;
@@ -50,13 +50,13 @@ struct RememberedRound {
   friend bool operator==(const RememberedRound&, const RememberedRound&) = default;
 };
 
-// What a client, or a daemon, saw of the target last, by which a store that went back in time is found out. Evidence,
-// no request: it is no part of what tells repeated requests apart.
+// What a client or daemon last saw of the target, used to detect a rollback of the store. It is not part of the digest
+// that identifies a repeated request.
 struct Memory {
   std::string epoch;
   Revision revision;
   Token token;
-  std::optional<RememberedRound> round;  // a client's own; a daemon's: the one that held the target
+  std::optional<RememberedRound> round;  // a client's own round, or for a daemon the one that held the target
 
   friend bool operator==(const Memory&, const Memory&) = default;
 };
@@ -77,11 +77,11 @@ struct Join {
   std::string host;
   std::string client_version;
   ReleaseName release;
-  RoundId fresh_round;  // random: the id of the round that this join may open
+  RoundId fresh_round;  // random; the ID of the round that this join may open
   std::optional<Memory> memory;
-  Duration vote_for{0};  // 0: no vote. Else its party's vote stands so long
+  Duration vote_for{0};  // how long the party's vote is valid; 0: no vote
   Duration hold{0};
-  StepNames step_names = {};              // decide nothing, and are no part of the request's encoding
+  StepNames step_names = {};              // for display; not part of the request's encoding
   bool unattended = false;                // see Member
   bool accepts_prefix = false;            // likewise
   std::optional<Manifest> manifest = {};  // of `release`, and of the vote
@@ -105,7 +105,7 @@ struct Finding {
   std::optional<TargetOutcome> outcome;
   std::vector<StepId> committed;
   bool sessions_gone = false;
-  RoundId begun_by = {};  // kBegun: whose mark it is; this round's, or one's that the store has lost
+  RoundId begun_by = {};  // kBegun: the round of the marker; this one, or one that the store has lost
 
   friend bool operator==(const Finding&, const Finding&) = default;
 };
@@ -155,12 +155,12 @@ struct Leave {
   bool session_ended = false;
   std::optional<Finding> finding;
   Revision acknowledge;  // of a FAILED outcome; 0: none
-  PartyName party;       // of an acknowledgement by a process that is no member
+  PartyName party;       // needed if the acknowledging process is not a member
 };
 
 struct SeverRound {
   RequestId request;
-  RoundId round;  // empty: the one that holds the target, else all that gather
+  RoundId round;  // empty: the round that holds the target, otherwise all gathering rounds
   std::string actor;
   std::string reason;
 };
@@ -177,7 +177,7 @@ struct ResolveFinish {
   RequestId request;
   RoundId round;
   Token token;
-  State verdict = State::kFailed;  // SUCCEEDED or FAILED, where the target has no outcome of its own
+  State verdict = State::kFailed;  // SUCCEEDED or FAILED; used if the target has no outcome
   bool attest_stopped = false;
   bool attest_database_gone = false;
   bool claimed = false;
@@ -195,22 +195,22 @@ struct SetTarget {
   std::optional<PartyName> excuse;
   Duration excuse_for{0};  // 0 ends the excuse
   std::optional<Binding> rebind;
-  bool known_only = false;  // an excuse of a name that never came to this target is refused
+  bool known_only = false;  // refuse to excuse a name that never joined this target
   std::optional<bool> archive = {};
 };
 
-// A party votes without a process that waits, for a plan that somebody has brought; or takes its vote back.
+// Approves a plan that another party has submitted, or withdraws the party's vote.
 struct Vote {
   RequestId request;
   PartyName party;
-  PlanHash plan;         // or how it begins
+  PlanHash plan;         // or a prefix of it
   Duration vote_for{0};  // 0: Settings::vote_default
   std::string reason;
   std::string host;
   bool withdraw = false;
 };
 
-// An instance of the application runs, or has ended.
+// Reports that an instance of the application is running, or has ended.
 struct Attend {
   std::string instance;
   PartyName party;
@@ -224,7 +224,7 @@ struct Attend {
 
     friend bool operator==(const Heard&, const Heard&) = default;
   };
-  std::vector<Heard> heard = {};  // others, since the daemon last wrote that down
+  std::vector<Heard> heard = {};  // other instances' heartbeats that the daemon has buffered
 };
 
 // The daemon refused a report that claimed to be from this party. Only the service submits it.
@@ -232,7 +232,7 @@ struct RejectedReport {
   PartyName party;
 };
 
-// Tells which migrations a release ships.
+// Records which migrations a release ships.
 struct RegisterRelease {
   ReleaseName release;
   Manifest manifest;
@@ -240,18 +240,18 @@ struct RegisterRelease {
 
 enum class CompatibleScope : std::uint8_t { kKnownSteps, kAllSteps, kNone };
 
-// What an operator says about the release gate.
+// An operator's change to the release gate.
 struct SetGate {
   RequestId request;
   std::string actor;
   std::string reason;
   std::optional<GateMode> mode;
   bool open = false;                // see Override
-  std::string confirm_gone;         // a silent instance, or a party: all of its silent ones
-  PartyName forget;                 // its reports were a mistake
-  PartyName exempt;                 // need not report
-  Duration exempt_for{0};           // 0 ends that
-  bool confirm_unreported = false;  // for the rounds that gather now: old code that never reported has stopped
+  std::string confirm_gone;         // a silent instance, or a party to select all of its silent instances
+  PartyName forget;                 // delete this party's reports
+  PartyName exempt;                 // this party need not report
+  Duration exempt_for{0};           // 0 ends the exemption
+  bool confirm_unreported = false;  // for the waiting steps: old code that never reported has stopped
   bool close = false;               // ends the override
   std::optional<bool> pause = {};
   std::optional<Duration> expire_after = {};
@@ -260,19 +260,19 @@ struct SetGate {
   bool known_only = false;  // an unknown target or party is refused. Not part of the request's encoding
 };
 
-// Time passed: leases and deadlines end, lingering rounds retire. Any command does the same first.
+// Expires leases and deadlines, and retires lingering rounds. Every other command does this first.
 struct Tick {};
 
-// The daemon started, or the clock stepped: each live lease gets one full term, once per boot id and lease.
+// The daemon started, or the clock jumped: each live lease gets one full term, once per boot ID and lease.
 struct Grace {
   std::string boot;
 };
 
-// What whoever knew `record` as it is here has to tell: what it was, and the round that held it, or else the one that
-// ended last, of which somebody may have been told.
+// The memory of a daemon that last saw `record`. Its round is the one that held the target or, failing that, the last
+// to finish, whose outcome may have been reported.
 Memory memory_of(const Record& record);
 
-// A daemon finds a record in the store that is older than the one it had seen.
+// A daemon loaded a record that is older than its cached one.
 struct Remind {
   Memory memory;
 };
@@ -280,7 +280,7 @@ struct Remind {
 using Command = std::variant<Join, Renew, Confirm, Progressed, Report, Leave, SeverRound, ResolveBegin, ResolveFinish,
                              SetTarget, Tick, Grace, Remind, Vote, Attend, SetGate, RegisterRelease, RejectedReport>;
 
-// Stable bytes of a command's body: the digest behind "same id, same body", and what a replay file holds.
+// A stable encoding of the command's body, used for the digest of a request and in replay files.
 std::string encode(const Command& command);
 Result<Command> decode_command(std::string_view bytes);
 

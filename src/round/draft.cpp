@@ -74,8 +74,7 @@ void Draft::conclude(Round& round, State to, Outcome outcome) {
   learn_history(record, round);
   for (Round& other : record.rounds) {
     if (other.state == State::kGathering && !PLANTED(shared_step_kept) && shares_a_step(other.plan, round.plan)) {
-      end(other, State::kSuperseded,
-          "round " + round.id.value + " has applied a step of this plan; compute the plan again");
+      end(other, State::kSuperseded, "round " + round.id.value + " applied a step of this plan; recompute the plan");
     }
   }
 }

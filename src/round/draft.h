@@ -1,7 +1,7 @@
-// draft.h - a record while one step changes it: the record, what time it is, and the events noted so far.
+// draft.h - a record while one step changes it: the record, the current time, and the events so far.
 //
-// Internal to src/round. Every change that a watcher can see is noted as an event, and takes one revision. A Draft
-// belongs to one call of step(); references to rounds stay valid while no round is added or retired.
+// Internal to src/round. Every change that a watcher can see is noted as an event and takes one revision. A Draft
+// belongs to one call of step(). References to rounds are valid until a round is added or retired.
 #pragma once
 
 #include <string>
@@ -22,16 +22,16 @@ class Draft {
   const Instant now;
   const Settings& settings;
   std::vector<Event> events;
-  std::string broken;  // the first move that the table refused
+  std::string broken;  // the first illegal transition
 
   Event& note(EventKind kind, const Round* round = nullptr);
   Event& note(EventKind kind, const Round* round, const Member& member);
 
-  // The only way a round's state changes. A move that the table lacks is a broken invariant: it is not made.
+  // The only way to change a round's state. A transition that is not in the table sets `broken` and is not made.
   void move(Round& round, State to, std::string why);
 
-  // Moves to SUCCEEDED, FAILED or INDETERMINATE with what everybody is told. Success makes rounds that share a step
-  // obsolete.
+  // Moves to SUCCEEDED, FAILED or INDETERMINATE and stores the outcome. A success supersedes the gathering rounds that
+  // share a step with it.
   void conclude(Round& round, State to, Outcome outcome);
 
   // Ends a gathering round without an outcome: EXPIRED, DISSOLVED or SUPERSEDED.
@@ -40,7 +40,7 @@ class Draft {
   // Ends the grant, if any, and moves to RECOVERING.
   void recover(Round& round, std::string why);
 
-  // A token was seen in the target that is above all we granted.
+  // Raises the record's token to one that was seen in the target.
   void raise_token(Token seen, const Round* round);
 
   Round* find(const RoundId& id);
@@ -50,7 +50,7 @@ class Draft {
   void settle_time(Round& round);
 };
 
-// Our own bound on tokens: far above 2^20 jumps, far below overflow.
+// Far above any number of break-glass increments, and far below overflow.
 inline constexpr Token kTokenMax{std::uint64_t{1} << 62};
 
 }  // namespace syzygy::round

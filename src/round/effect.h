@@ -1,7 +1,7 @@
-// effect.h - what follows from a step: the events that the history keeps, the answers, and when to look again.
+// effect.h - the results of a step: events for the history, and replies.
 //
-// Effects are released only after the record they came with is durable. Events are facts: folding them over the View of
-// a target (history.h) gives the View of the record they led to.
+// Effects are released only after their record is durable. Folding the events over a target's View (history.h) gives
+// the View of the new record.
 #pragma once
 
 #include <cstdint>
@@ -60,9 +60,9 @@ struct Event {
   State from = State::kGathering;  // kRoundMoved
   State to = State::kGathering;    // kRoundMoved
   Token token;
-  std::string text;   // for people: why, or what
+  std::string text;   // the reason or a description, for display
   std::string actor;  // of an operator's action
-  std::string data;   // for the fold: what the event says beyond the fields above (history.h)
+  std::string data;   // further data for the fold (history.h)
 
   friend bool operator==(const Event&, const Event&) = default;
 };
@@ -70,12 +70,12 @@ struct Event {
 std::string encode(const Event& event);
 Result<Event> decode_event(std::string_view bytes);
 
-// The answer to one command. The present state is that of the record that the step returned.
+// The answer to one command. The current state is in the record that the step returned.
 struct Reply {
   Verdict verdict = Verdict::kDone;
   std::optional<Error> error;  // with kRefused
   std::optional<RoundId> round;
-  std::vector<RoundId> rounds;  // of a sever: all that it reached
+  std::vector<RoundId> rounds;  // of a sever: every round that it affected
   std::size_t from_step = 0;    // kProceed
   Token token;                  // ResolveBegin: the one granted; Renew: the one still held
   std::optional<Instant> lease_until;

@@ -26,12 +26,12 @@ void grant(Draft& draft, Round& round, const Member& member, bool settle) {
   given.token = draft.record.token;
   given.settle = settle;
   given.lease_ttl = member.lease_ttl;
-  // The member's own lease, not a fresh one: an applier that died before it heard of this is found out no later than as
-  // a member.
+  // The member's lease, not a fresh one, so that an applier that died before its election is detected as early as a
+  // member would be.
   given.lease_until = member.lease_until;
   given.graced = member.graced;
-  const std::string why = settle                              ? "to settle: nobody who could resume is here"
-                          : round.state == State::kRecovering ? "takes over"
+  const std::string why = settle                              ? "to determine the outcome; no waiting party can resume"
+                          : round.state == State::kRecovering ? "to take over from the previous applier"
                                                               : "the quorum is complete";
   const IncarnationId incarnation = member.incarnation;
   draft.move(round, State::kElected, why);
@@ -90,42 +90,43 @@ bool anybody_able_ever(const Round& round) {
   return std::ranges::any_of(round.members, [](const Member& m) { return is_present(m) && m.may_apply; });
 }
 
-// A round in RECOVERING: hands it to an heir, else to somebody who looks, else ends it where it can end.
+// Elects an heir for a RECOVERING round, or else a settler, or else ends the round if it can.
 void recover(Draft& draft, Round& round) {
   const Member* next = round.sever ? nullptr : heir(round, draft.now);
   if (next != nullptr) return grant(draft, round, *next, false);
   if (!round.last_run && PLANTED(waits_for_ever)) return;
   if (!round.last_run) {
-    // Nothing of it ever ran: nobody has to look.
-    const std::string why =
-        anybody_able_ever(round) ? "everybody who could apply it has declined" : "nobody who could apply it is left";
+    // Nothing has run, so the target need not be checked.
+    const std::string why = anybody_able_ever(round) ? "every party that could apply the plan declined"
+                                                     : "no remaining party can apply the plan";
     draft.conclude(round, State::kFailed, judged(why + "; nothing was applied", round));
     return;
   }
   if (round.sever && round.last_run->ended) {
     draft.conclude(round, State::kFailed,
-                   judged("severed by " + round.sever->actor + ": " + round.sever->reason, round));
+                   judged("aborted by " + round.sever->actor + ": " + round.sever->reason, round));
     return;
   }
-  // A severed round's heir only looks, and so does everybody else's member.
+  // The heir of a severed round only settles it, as does a member of any other round.
   const Member* looks = round.sever ? heir(round, draft.now) : nullptr;
   if (looks == nullptr) looks = settler(draft.record, round, draft.now);
   if (looks != nullptr) return grant(draft, round, *looks, true);
   if (round.last_run->ended && !anybody_able_ever(round)) {
-    draft.conclude(round, State::kFailed,
-                   judged("the applier " + round.last_run->party.value +
-                              " left cleanly, and nobody is here to take over; what it had committed stays",
-                          round));
+    draft.conclude(
+        round, State::kFailed,
+        judged(
+            "the applier " + round.last_run->party.value +
+                " exited, and no other party is waiting to take over; the migrations that it committed remain applied",
+            round));
     return;
   }
   if (!round.last_run->fenced && !round.last_run->ended && !round.sever) {
-    draft.conclude(
-        round, State::kIndeterminate,
-        judged(lost_applier(round) +
-                   " was lost during a run that no fence guards, and nobody is here who could see whether its "
-                   "sessions are gone" +
-                   kResolveAdvice,
-               round));
+    draft.conclude(round, State::kIndeterminate,
+                   judged(lost_applier(round) +
+                              " was lost during an unfenced run, and no waiting party can check whether its database "
+                              "sessions have ended" +
+                              kResolveAdvice,
+                          round));
   }
 }
 
@@ -168,7 +169,7 @@ const Member* settler(const Record& record, const Round& round, Instant now) {
     if (other.id == round.id || other.state != State::kGathering) continue;
     for (const Member& member : other.members) consider(member);
   }
-  // Last, a member of its own that lacks a remaining step: it can still look.
+  // Finally, its own members: one that lacks a remaining step can still check the target.
   if (best == nullptr) {
     for (const Member& member : round.members) consider(member);
   }
@@ -176,7 +177,7 @@ const Member* settler(const Record& record, const Round& round, Instant now) {
 }
 
 void elect(Draft& draft) {
-  // Invariant 15: whoever was granted something in the lost life may still act on it.
+  // Invariant 15: a grant from the lost epoch may still be in use.
   if (draft.record.resync && !PLANTED(resync_elects)) return;
   if (draft.now < draft.settings.quiet_until && !PLANTED(suspicion_ignored)) return;
   if (Round* round = draft.holder()) {

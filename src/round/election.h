@@ -1,6 +1,6 @@
-// election.h - who applies, from the record alone.
+// election.h - chooses the applier, from the record alone.
 //
-// elect() runs once at the end of each step, when leases have ended and commands have been applied.
+// elect() runs once at the end of each step, after leases have expired and commands have been applied.
 #pragma once
 
 #include "round/draft.h"
@@ -8,23 +8,23 @@
 
 namespace syzygy::round {
 
-// Of a party's live incarnations in `round` the newest: the one that counts. nullptr: none is live.
+// The party's newest live incarnation in `round`, preferring a process to a vote; nullptr if there is none.
 const Member* counting_member(const Round& round, const PartyName& party);
 
-// Who would be elected if `round` went from GATHERING to ELECTED now: a counted member that may apply and has not just
-// declined; the one whose join completed the quorum if it can (it is known to be alive now), else the newest. nullptr:
-// nobody.
+// The member that would be elected if `round` moved from GATHERING to ELECTED now, or nullptr. It is counted, may apply
+// and has not just declined. The member whose join completed the quorum is preferred, because it is known to be alive;
+// otherwise the newest.
 const Member* first_applier(const Record& record, const Round& round, Instant now);
 
-// Who could take over a round in RECOVERING: a live member that may apply, has not just declined, and holds every
-// remaining step. Somebody else than the lost applier is preferred, then who holds more of the plan, then the newest.
-// nullptr: nobody.
+// The member that could take over a RECOVERING round, or nullptr. It is live, may apply, has not just declined, and has
+// every remaining step. Any member is preferred to the lost applier, then the one with more of the plan, then the
+// newest.
 const Member* heir(const Round& round, Instant now);
 
-// Who could look at the target for a round in RECOVERING that has no heir: a live member of another round, or a guest.
+// A guest or live member that could check the target for a RECOVERING round without an heir, or nullptr.
 const Member* settler(const Record& record, const Round& round, Instant now);
 
-// Gives the target to whom it belongs now, or ends a recovery that nobody can go on with.
+// Elects an applier if one is due, or ends a recovery that no member can continue.
 void elect(Draft& draft);
 
 }  // namespace syzygy::round

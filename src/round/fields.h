@@ -1,9 +1,8 @@
-// fields.h - how values become bytes and back: one list of fields per type serves both directions.
+// fields.h - serialisation. One list of fields per type serves both encoding and decoding.
 //
-// Internal to src/round: the codec of records, commands and events. Fields are written in the listed order; a change of
-// any list is a new version of what holds it (codec.h). Enumerations are numbers; one that this program does not know
-// is malformed, and so is everything that the Encoder would have written otherwise: numbers too large for their field,
-// sets and maps out of order.
+// Internal to src/round: the codec of records, commands and events. Fields are written in the listed order, and
+// changing a list needs a new version (codec.h). Enumerations are numbers. Unknown values are malformed, as is anything
+// that the Encoder would have written differently: numbers too large for their field, and sets or maps out of order.
 #pragma once
 
 #include <map>
@@ -190,8 +189,8 @@ void fields(Io& io, Resync& v) {
 template <class Io>
 void fields(Io& io, Record& v) {
   io(v.target, v.revision, v.token, v.generation, v.order, v.now, v.binding, v.pin, v.excuses, v.visits);
-  // What has retired stands before the rounds as one that has lingered since the beginning of time, and so does what is
-  // known of the target's history and of its steps' names. Daemons that do not know these retire them once more.
+  // The retired round, the known history and the step names are encoded before the rounds, as rounds whose linger time
+  // has ended. A daemon that does not know them simply retires them again.
   if constexpr (requires { io.out; }) {
     const bool knows = v.history != KnownHistory{};
     io.out.number(v.rounds.size() + (knows ? 1 : 0) + (v.step_names.empty() ? 0 : 1) + (v.past ? 1 : 0));
@@ -229,7 +228,7 @@ void fields(Io& io, Record& v) {
     }
   }
   io(v.guests, v.opaque_applied, v.answered);
-  std::map<std::string, std::string> presences;  // a place that nothing ever filled
+  std::map<std::string, std::string> presences;  // reserved; always empty
   io(presences);
   if constexpr (!requires { io.out; }) {
     if (!presences.empty()) io.in.fail();
@@ -372,7 +371,7 @@ inline constexpr bool kIs<Template<A...>, Template> = true;
 
 struct Encoder {
   Writer out;
-  std::uint64_t version = 0;  // of what holds the fields
+  std::uint64_t version = 0;  // of the enclosing record, command or event
 
   template <class... T>
   void operator()(T&... values) {
@@ -489,7 +488,7 @@ struct Decoder {
   }
 };
 
-// `value` is written, never changed: fields() takes it by reference because it serves both directions.
+// `value` is not modified. fields() takes a mutable reference because it also serves decoding.
 template <class T>
 void write_fields(Writer& out, const T& value, std::uint64_t version = 0) {
   Encoder encoder{.out = {}, .version = version};

@@ -5,7 +5,7 @@
 namespace syzygy::round {
 namespace {
 
-// What ROUND_OPENED says beyond the event's fields: enough to rebuild the round that opened.
+// The data of a ROUND_OPENED event: enough to rebuild the round.
 struct Opened {
   Generation generation;
   PlanHash hash;

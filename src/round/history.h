@@ -1,8 +1,8 @@
-// history.h - state equals the fold of its history: what the events alone say of a target.
+// history.h - the state of a target as derived from its events alone.
 //
-// A View holds everything that a watcher may rely on. project() takes it from a record, fold() grows it event by event;
-// after each step both must agree (invariant 14). Leases, deadlines and remembered requests are no part of it: they
-// move without events.
+// A View holds everything that a watcher may rely on. project() derives it from a record, and fold() updates it event
+// by event; after each step the two must agree (invariant 14). Leases, deadlines and remembered requests are excluded,
+// because they change without events.
 #pragma once
 
 #include <map>
@@ -21,13 +21,13 @@ struct RoundView {
   PlanHash hash;
   Quorum effective;
   State state = State::kGathering;
-  std::map<IncarnationId, PartyName> live;  // members whose lease runs
+  std::map<IncarnationId, PartyName> live;  // members with a live lease or vote
   std::optional<Token> grant;
   bool severed = false;
   std::optional<Outcome> outcome;
   std::set<PartyName> acknowledged;
   std::set<RoundId> diverged;
-  std::string step;  // the one that the applier last named
+  std::string step;  // the last step that the applier reported
 
   friend bool operator==(const RoundView&, const RoundView&) = default;
 };
@@ -48,13 +48,12 @@ struct View {
 View project(const Record& record);
 void fold(View& view, const Event& event);
 
-// What an Event's `data` holds, by kind: RoundOpened, RoundMoved with an outcome, PinSet, Bound, Diverged and
-// Converged.
+// Event::data for RoundOpened, RoundMoved with an outcome, PinSet and Bound.
 std::string opened_data(const Round& round);
 std::string outcome_data(const Outcome& outcome);
 std::string pin_data(const std::optional<Quorum>& pin);
 std::string binding_data(const Binding& binding);
-// Of RoundOpened: the plan's hash.
+// The plan hash in a RoundOpened event.
 PlanHash opened_hash(const Event& event);
 
 }  // namespace syzygy::round

@@ -15,7 +15,7 @@ const Round* find(const Record& record, const RoundId& id) {
   return found == record.rounds.end() ? nullptr : &*found;
 }
 
-// Counts anew, sharing nothing with the election's own rule: 1 and 2.
+// 1 and 2. Counts independently of the election's own rule.
 std::string quorum_was_there(const Record& record, const Round& round) {
   std::set<PartyName> parties;
   for (const Member& member : round.members) {
@@ -73,7 +73,7 @@ std::string coherent(const Round& round, Token token) {
   return {};
 }
 
-// 6 and 11: what may not change in a round once it is there.
+// 6 and 11: the parts of a round that must not change.
 std::string kept(const Round& before, const Round& after) {
   if (before.plan != after.plan || before.hash != after.hash || before.asked != after.asked ||
       before.effective != after.effective || before.generation != after.generation) {
@@ -82,7 +82,7 @@ std::string kept(const Round& before, const Round& after) {
   if (before.last_run && !after.last_run) return "6: a run that reached APPLYING is not forgotten";
   if (!is_final(before.state)) return {};
   Round allowed = before;
-  allowed.acknowledged = after.acknowledged;  // who has heard of it is not part of the outcome
+  allowed.acknowledged = after.acknowledged;  // acknowledgements are not part of the outcome
   return allowed == after ? std::string() : "6: a finished round never changes";
 }
 
@@ -108,7 +108,7 @@ std::string broken_invariant(const Record& before, const Record& after, std::spa
   }
   if (holders > 1) return "3: " + std::to_string(holders) + " rounds hold the target";
   for (const Round& round : before.rounds) {
-    // Resynchronising, a newer round of the lost life proves that this one had ended.
+    // During resynchronisation, a newer round from the lost epoch proves that this one had ended.
     const auto ends = [&](const Event& e) {
       return e.kind == EventKind::kRoundMoved && e.round == round.id && is_final(e.to);
     };

@@ -9,8 +9,8 @@
 
 namespace syzygy::round {
 
-// Empty, or the first invariant that `after` breaks, given what it came from, in words. `elected_from_gathering` rounds
-// are judged by their members as they stand in `after`: election is the last thing a step does.
+// Describes the first invariant that the step from `before` to `after` violates; empty if all hold. A round elected in
+// this step is checked against its members in `after`, because a step changes no member after the election.
 std::string broken_invariant(const Record& before, const Record& after, std::span<const Event> events);
 
 }  // namespace syzygy::round

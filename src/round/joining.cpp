@@ -1,4 +1,4 @@
-// Joining: which round a join meets, and what it is told at once.
+// Joining: which round a join belongs to, and its immediate answer.
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -16,8 +16,8 @@
 namespace syzygy::round {
 namespace {
 
-// Where in the round's plan the joiner's begins: 0 for the same plan, i for a proper suffix whose earlier steps stand
-// in the history that the joiner read together with what is pending. nullopt: another plan.
+// The index in the round's plan at which the joiner's begins: 0 for the same plan, or i for a proper suffix whose
+// earlier steps are in the joiner's snapshot of the history. nullopt for any other plan.
 std::optional<std::size_t> meets(const Round& round, const Join& join, const PlanHash& hash) {
   if (round.hash == hash) return 0;
   const auto at = proper_suffix_at(round.plan, *join.plan);
@@ -25,7 +25,7 @@ std::optional<std::size_t> meets(const Round& round, const Join& join, const Pla
   if (!at || !join.snapshot) return std::nullopt;
   for (std::size_t i = 0; i < *at; ++i) {
     const Step& step = round.plan.steps[i];
-    // What a history records of a step: which, in which direction, with which text.
+    // A history records a step's ID, direction and checksum.
     const auto stands = [&](const Step& s) {
       return s.id == step.id && s.direction == step.direction && s.content == step.content;
     };
@@ -34,8 +34,8 @@ std::optional<std::size_t> meets(const Round& round, const Join& join, const Pla
   return at;
 }
 
-// Whoever says that he checked has looked after every success that he knows of. What came later he cannot know: others
-// who looked may have been faster.
+// Whether a joiner that has checked its database did so after `round` succeeded. It cannot have checked a success newer
+// than the one it remembers: other parties may have checked and gathered first.
 bool looked_since(const Record& record, const Round& round, const Join& join) {
   if (PLANTED(lack_unheard)) return false;
   if (!join.memory || !join.memory->round || join.memory->round->state != State::kSucceeded) return true;
@@ -43,25 +43,23 @@ bool looked_since(const Record& record, const Round& round, const Join& join) {
   return told == record.rounds.end() || !told->outcome || round.outcome->revision <= told->outcome->revision;
 }
 
-// A lingering SUCCEEDED answers what was read before its outcome stood in the target. Read after it (a revert, a
-// redeploy, a backup that was put back), the steps are pending again.
+// A lingering SUCCEEDED round answers joins that read the target before the outcome was written. If they read it
+// afterwards (after a revert or a restore), the steps are pending again.
 bool answers(const Record& record, const Round& round, const Join& join) {
   if (join.again || (join.checked && looked_since(record, round, join))) return false;
-  if (!join.snapshot || PLANTED(success_answers_always))
-    return true;  // it cannot have looked after, since it did not look
+  if (!join.snapshot || PLANTED(success_answers_always)) return true;  // it has not read the target at all
   return precedes(*join.snapshot, *round.outcome);
 }
 
-// The quorum that a newcomer asks for must be the round's, unless a pin decides.
+// A newcomer must ask for the round's quorum, unless there is a pin.
 std::optional<Reply> disagrees(const Record& record, const Round& round, const Join& join) {
   if (record.pin) return std::nullopt;
   if (!join.quorum && PLANTED(quorum_unasked)) return std::nullopt;
   if (!join.quorum) {
-    return refused(
-        ErrorCode::kInvalidArgument, "QUORUM_MISSING",
-        "nobody said how many parties to wait for; pass --quorum N (or --expect), set SYZYGY_QUORUM or quorum in "
-        "syzygy.toml, or pin it on the server: syzygy target set " +
-            record.target.value + " --quorum N");
+    return refused(ErrorCode::kInvalidArgument, "QUORUM_MISSING",
+                   "no quorum is set; pass --quorum N (or --expect), set SYZYGY_QUORUM or quorum in "
+                   "syzygy.toml, or pin it on the server: syzygy target set " +
+                       record.target.value + " --quorum N");
   }
   if (PLANTED(ignores_quorum_mismatch) || *join.quorum == round.asked || round.asked.parties == 0) return std::nullopt;
   std::string holders;
@@ -69,22 +67,22 @@ std::optional<Reply> disagrees(const Record& record, const Round& round, const J
   return refused(
       ErrorCode::kFailedPrecondition, "QUORUM_MISMATCH",
       join.party.value + " asks for a quorum of " + describe(*join.quorum) + ", but round " + round.id.value +
-          " was opened for " + describe(round.asked) + " (held by " + (holders.empty() ? "nobody now" : holders) +
-          "); let all parties pass the same value, or pin it: syzygy target set " + record.target.value + " --quorum N",
+          " was opened for " + describe(round.asked) + (holders.empty() ? "" : " (joined by " + holders + ")") +
+          "; use the same quorum in all parties, or pin it: syzygy target set " + record.target.value + " --quorum N",
       {{"asked", describe(*join.quorum)}, {"round", describe(round.asked)}, {"held_by", holders}});
 }
 
-// The gate tolerates what the parties name: where instances report, nobody may stay silent about that.
-std::optional<Reply> nameless(const Record& record, const Join& join) {
+// If instances report, a gated plan must name its release, because the gate depends on it.
+std::optional<Reply> missing_release(const Record& record, const Join& join) {
   const ReleaseGate& gate = record.gate;
   if (!join.release.empty() || gate.reporters.empty() || gate.mode != GateMode::kEnforce || !is_gated(*join.plan) ||
       gate.exempt.contains(join.party) || PLANTED(release_unasked)) {
     return std::nullopt;
   }
   return refused(ErrorCode::kInvalidArgument, "RELEASE_MISSING",
-                 "the instances of " + record.target.value +
-                     " report which release they run, and this plan waits until only those run that it tolerates; say "
-                     "which release is being deployed: --release NAME (SYZYGY_RELEASE)",
+                 "target " + record.target.value +
+                     " uses the release gate, which needs the name of the release that is being deployed; pass "
+                     "--release NAME or set SYZYGY_RELEASE",
                  {{"field", "release"}});
 }
 
@@ -128,14 +126,14 @@ Reply told(Verdict verdict, const Round& round) {
 
 std::string pin_notice(const Record& record, const Join& join) {
   if (!record.pin || !join.quorum || *join.quorum == record.pin->quorum) return {};
-  return "the target is pinned to a quorum of " + describe(record.pin->quorum) + ", which wins over " +
+  return "the target is pinned to a quorum of " + describe(record.pin->quorum) + ", which overrides " +
          describe(*join.quorum);
 }
 
 std::string replaced_notice(const Round& round, const Join& join) {
   const Member* other = counting_member(round, join.party);
   if (other == nullptr || other->absent || other->incarnation == join.request.incarnation) return {};
-  return "two live processes call themselves " + join.party.value + " (hosts " + other->host + " and " + join.host +
+  return "two live processes use the party name " + join.party.value + " (hosts " + other->host + " and " + join.host +
          "); the newer one counts";
 }
 
@@ -168,7 +166,7 @@ std::string and_also(std::string a, const std::string& b) {
   return a + b;
 }
 
-// Whether the parties of the round are as many as may be, and `party` is none of them.
+// Whether adding `party` would exceed the round's limit of parties.
 bool too_many(const Round& round, const PartyName& party, const Settings& settings) {
   if (round.members.size() < settings.parties_max) return false;
   std::set<std::string_view> parties{party.value};
@@ -178,15 +176,15 @@ bool too_many(const Round& round, const PartyName& party, const Settings& settin
   return parties.size() > settings.parties_max;
 }
 
-// Whether the record has room for one process more, and for the plan of the round that it opens, if any.
+// Refuses the join if the record has no room for another process, and for the plan if it opens a round.
 std::optional<Reply> full(const Draft& draft, const Plan* opens) {
   const std::size_t most = draft.settings.record_bytes_max;
   if (weight(draft.record) + weight_of_joining(opens) <= most || PLANTED(record_without_end)) return std::nullopt;
   return refused(ErrorCode::kResourceExhausted, "RECORD_LIMIT",
-                 "target " + draft.record.target.value +
-                     " holds as many rounds, steps and processes as fit into its record (" + std::to_string(most) +
-                     " bytes); sever rounds that nobody needs, apply fewer steps at a time, or wait until finished "
-                     "rounds have lingered",
+                 "the record of target " + draft.record.target.value + " has reached its size limit (" +
+                     std::to_string(most) +
+                     " bytes); abort unneeded rounds, apply fewer migrations at a time with --to, or retry after "
+                     "finished rounds have retired",
                  {{"limit", std::to_string(most)}});
 }
 
@@ -196,7 +194,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
   for (Member& member : round.members) {
     if (member.incarnation != join.request.incarnation || member.standing == Standing::kLeft) continue;
     if (PLANTED(rejoin_counts_anew)) break;
-    // The same incarnation again: nothing changes but its lease, for this is a sign of life.
+    // A repeated join only renews the lease.
     member.lease_until = draft.now + member.lease_ttl;
     member.graced = false;
     if (member.standing == Standing::kLapsed) {
@@ -218,7 +216,7 @@ Reply enter(Draft& draft, Round& round, const Join& join, std::size_t has_from) 
     return waits(round, member, notice);
   }
   if (auto refusal = full(draft, nullptr)) return *refusal;
-  // Departed members that nobody needs to know of any more make room.
+  // Members that have left are removed to make room.
   const auto departed = [&](const Member& m) {
     return m.standing == Standing::kLeft && (!round.grant || round.grant->incarnation != m.incarnation);
   };
@@ -259,7 +257,7 @@ void leave_other_gatherings(Draft& draft, const RoundId& stays, const Incarnatio
   }
 }
 
-// Where it is refused it stays where it was.
+// A refused joiner stays in its previous round.
 Reply move_in(Draft& draft, Round& round, const Join& join, std::size_t has_from) {
   Reply reply = enter(draft, round, join, has_from);
   if (reply.verdict != Verdict::kRefused) leave_other_gatherings(draft, round.id, join.request.incarnation);
@@ -272,17 +270,17 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
   if (!PLANTED(limits_ignored) && static_cast<std::size_t>(gathering) >= draft.settings.gathering_max) {
     return refused(ErrorCode::kResourceExhausted, "GATHERING_LIMIT",
                    "target " + record.target.value + " has " + std::to_string(gathering) +
-                       " gathering rounds, each with another plan; the limit is " +
-                       std::to_string(draft.settings.gathering_max) + ": see syzygy status --target " +
+                       " gathering rounds with different plans, and the limit is " +
+                       std::to_string(draft.settings.gathering_max) + "; see syzygy status --target " +
                        record.target.value,
                    {{"limit", std::to_string(draft.settings.gathering_max)}});
   }
   if (auto refusal = full(draft, &*join.plan)) return *refusal;
-  // Executed before, under a commit that nobody was sure of, and forgotten since the clock leapt.
+  // An earlier attempt was committed without confirmation, and a clock jump has since expired its request ID.
   if (std::ranges::find(record.rounds, join.fresh_round, &Round::id) != record.rounds.end() &&
       !PLANTED(round_named_twice)) {
     return refused(ErrorCode::kUnavailable, "ROUND_ENDED_MEANWHILE",
-                   "the clock of the store leapt, and the round that this join had opened ended; join again");
+                   "the store's clock jumped, and the round that this join opened has ended; join again");
   }
   Round round;
   round.id = join.fresh_round;
@@ -292,8 +290,8 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
   if (!round.asked.roster.empty() && !record.pin && round.effective.roster.empty() && !PLANTED(roster_excused_away)) {
     return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",
                    "every party of the " + describe(round.asked) + " is excused on target " + record.target.value +
-                       ", so that no quorum could ever be complete; end an excuse (syzygy target excuse " +
-                       record.target.value + " PARTY --end), or let all parties expect others, too",
+                       ", so the quorum can never be reached; end an excuse (syzygy target excuse " +
+                       record.target.value + " PARTY --end), or add a party to --expect in every pipeline",
                    {{"asked", describe(round.asked)}});
   }
   if (!PLANTED(generation_reused)) record.generation = record.generation.next();
@@ -308,7 +306,7 @@ Reply open(Draft& draft, const Join& join, PlanHash hash) {
   return move_in(draft, record.rounds.back(), join, 0);
 }
 
-// A party with nothing pending: noted, and kept only where somebody is needed to look.
+// Records a party with nothing pending. It becomes a guest only if a round must be settled.
 Reply visit(Draft& draft, const Join& join) {
   Record& record = draft.record;
   if (!record.visits.contains(join.party) && record.visits.size() >= draft.settings.parties_max) {
@@ -322,7 +320,8 @@ Reply visit(Draft& draft, const Join& join) {
   Event& event = draft.note(EventKind::kPartyVisited);
   event.party = join.party;
   event.incarnation = join.request.incarnation;
-  event.text = seen.last_step.empty() ? "nothing pending" : "nothing pending, knows up to " + seen.last_step;
+  event.text =
+      seen.last_step.empty() ? "nothing pending" : "nothing pending; its newest migration is " + seen.last_step;
 
   Round* held = draft.holder();
   if (PLANTED(visit_believed) && held != nullptr && held->state == State::kRecovering) {
@@ -369,13 +368,13 @@ Reply route(Draft& draft, const Join& join) {
       for (const Round& round : record.rounds) {
         if (round.hash == hash && round.state == State::kSucceeded) reply.round = round.id;
       }
-      reply.notice = "this plan was the last that succeeded here; --again applies it once more";
+      reply.notice = "this plan was already applied; pass --again to run it again";
       return reply;
     }
   }
 
-  // The order is the protocol's: a success that answers, a failure not yet heard, the round that holds the target, a
-  // gathering one.
+  // The protocol's order: a success that answers the join, an unacknowledged failure, the round that holds the target,
+  // a gathering round.
   for (auto round = record.rounds.rbegin(); round != record.rounds.rend(); ++round) {
     if (round->state == State::kSucceeded && meets(*round, join, hash) && answers(record, *round, join)) {
       return told(Verdict::kApplied, *round);
@@ -395,7 +394,7 @@ Reply route(Draft& draft, const Join& join) {
       return move_in(draft, *held, join, *at);
     }
   }
-  if (auto refusal = nameless(record, join)) return *refusal;
+  if (auto refusal = missing_release(record, join)) return *refusal;
   for (Round& round : record.rounds) {
     if (round.state != State::kGathering || round.hash != hash || votes_apart(record, round, join)) continue;
     if (auto refusal = disagrees(record, round, join)) return *refusal;
@@ -446,7 +445,7 @@ Quorum effective_quorum(const Record& record, const Quorum& asked) {
   return effective;
 }
 
-void supersede_requorumed(Draft& draft, const std::string& why) {
+void supersede_on_quorum_change(Draft& draft, const std::string& why) {
   for (Round& round : draft.record.rounds) {
     if (!PLANTED(pin_keeps_gatherings) && round.state == State::kGathering &&
         effective_quorum(draft.record, round.asked) != round.effective) {
@@ -459,19 +458,19 @@ Reply on_join(Draft& draft, const Join& join) {
   Record& record = draft.record;
   if (join.snapshot && join.snapshot->token >= kTokenMax && !PLANTED(token_believed)) {
     return refused(ErrorCode::kInvalidArgument, "TOKEN_IMPLAUSIBLE",
-                   "the target's fence row holds the token " + std::to_string(join.snapshot->token.value) +
-                       ", which no run can have claimed; look at the row before anything else is applied");
+                   "the fence row in the target database has token " + std::to_string(join.snapshot->token.value) +
+                       ", which is out of range; inspect and correct the row before running migrations");
   }
   if (auto refusal = check_binding(draft, join)) return *refusal;
   if (join.snapshot && !PLANTED(resync_token_low)) draft.raise_token(join.snapshot->token, nullptr);
   if (join.snapshot) learn_history(record, *join.snapshot, join.checked);
 
-  // Whoever looked after the lost run's commit knows how it ended.
+  // A joiner that read the target after the lost run's commit knows its outcome.
   Round* held = draft.holder();
   if (held != nullptr && held->state == State::kRecovering && join.snapshot && join.snapshot->last_outcome &&
       join.snapshot->last_outcome->round == held->id) {
     Outcome outcome;
-    outcome.message = "found in the target by " + join.party.value;
+    outcome.message = "the outcome was found in the database by " + join.party.value;
     outcome.applier = held->last_run ? held->last_run->party : PartyName{};
     outcome.token = join.snapshot->last_outcome->token;
     outcome.in_target = true;
@@ -511,7 +510,7 @@ void compare_gatherings(Draft& draft) {
   };
   for (Round& round : record.rounds) {
     if (is_final(round.state)) continue;
-    std::set<RoundId> odds;  // nobody's, for a round that was elected just now
+    std::set<RoundId> odds;  // stays empty for a round that was just elected
     if (std::ranges::find(gathering, &round) != gathering.end()) {
       for (const Round* other : gathering) {
         if (other != &round && lacks_one_of(round, *other) && lacks_one_of(*other, round)) odds.insert(other->id);

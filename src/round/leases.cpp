@@ -1,4 +1,4 @@
-// Time: leases, deadlines, grace after a restart, and when to look again.
+// Time: leases, deadlines, grace after a restart, and the next wake-up.
 #include <algorithm>
 #include <utility>
 
@@ -17,9 +17,7 @@ void lapse(Draft& draft, Round& round) {
     if (member.standing != Standing::kLive || (member.absent && member.vote_until > draft.now)) continue;
     const bool waited_enough = round.state == State::kGathering && member.deadline <= draft.now;
     if (!member.absent && !waited_enough && (member.lease_until > draft.now || PLANTED(lease_never_ends))) continue;
-    const std::string why = member.absent   ? "its vote is over"
-                            : waited_enough ? "its deadline is over"
-                                            : "its lease is over";
+    const std::string why = member.absent ? "its vote expired" : waited_enough ? "it timed out" : "its lease expired";
     if (!member.absent && leave_vote(draft, round, member, why)) continue;
     member.absent = false;
     member.standing = Standing::kLapsed;
@@ -31,7 +29,7 @@ void lapse(Draft& draft, Round& round) {
 void end_grant(Draft& draft, Round& round) {
   if (!round.grant || round.grant->lease_until + lock_delay(round, draft.settings) > draft.now) return;
   if (round.grant->unsure) assume_run(draft, round);
-  draft.recover(round, std::string(kLeaseOfApplierOver) + round.grant->party.value + " is over");
+  draft.recover(round, std::string(kLeaseOfApplierOver) + round.grant->party.value + " expired");
 }
 
 void end_unconfirmed_sever(Draft& draft, Round& round) {
@@ -40,8 +38,8 @@ void end_unconfirmed_sever(Draft& draft, Round& round) {
     return;
   }
   Outcome outcome;
-  outcome.message = "severed by " + round.sever->actor + " (" + round.sever->reason +
-                    "), but nobody confirmed that its run has ended" + kResolveAdvice;
+  outcome.message = "aborted by " + round.sever->actor + " (" + round.sever->reason +
+                    "), but the run is not confirmed to have stopped" + kResolveAdvice;
   if (round.last_run) {
     outcome.applier = round.last_run->party;
     outcome.token = round.last_run->token;
@@ -52,7 +50,7 @@ void end_unconfirmed_sever(Draft& draft, Round& round) {
 void expire_if_empty(Draft& draft, Round& round) {
   if (round.state != State::kGathering && !PLANTED(expires_while_applying) && !PLANTED(moves_unchecked)) return;
   if (std::ranges::any_of(round.members, [](const Member& m) { return m.standing == Standing::kLive; })) return;
-  draft.end(round, State::kExpired, "nobody waits here any more");
+  draft.end(round, State::kExpired, "no party is waiting");
 }
 
 void retire(Draft& draft, const Round& round) {
@@ -60,7 +58,8 @@ void retire(Draft& draft, const Round& round) {
   keep_past(draft.record, round);
 }
 
-// Beyond the limit those that ended first retire early. Never one that ended just now: nobody has heard of that yet.
+// Above the limit, the oldest finished rounds retire early. One that has just ended never does, because its outcome has
+// not been reported yet.
 void make_room(Draft& draft) {
   auto& rounds = draft.record.rounds;
   const auto ended = [&](const Round& round) { return is_final(round.state) && round.ended_at < draft.now; };
@@ -82,12 +81,12 @@ void make_room(Draft& draft) {
 }  // namespace
 
 Duration lock_delay(const Round& round, const Settings& settings) {
-  // Nothing runs before the claim is complete, and a fenced run is kept out by its fence.
+  // Nothing runs before the claim is complete, and the fence stops a fenced run.
   const bool unfenced = round.grant && round.grant->claimed && !round.grant->fenced && !PLANTED(lock_delay_ignored);
   return unfenced ? settings.lock_delay_unfenced : Duration{0};
 }
 
-void end_what_is_over(Draft& draft) {
+void expire_due(Draft& draft) {
   Record& record = draft.record;
   bool excuse_ended = false;
   for (auto excuse = record.excuses.begin(); excuse != record.excuses.end();) {
@@ -102,8 +101,8 @@ void end_what_is_over(Draft& draft) {
   forget_old_ballots(draft);
   // While there are excuses, the effective quorum also depends on the ballots.
   if (excuse_ended || !record.excuses.empty()) {
-    supersede_requorumed(draft, excuse_ended ? "an excuse has ended, which changed the effective quorum"
-                                             : "a vote changed the effective quorum");
+    supersede_on_quorum_change(draft, excuse_ended ? "an excuse has ended, which changed the effective quorum"
+                                                   : "a vote changed the effective quorum");
   }
   end_gate_settings(draft);
   end_presences(draft);
@@ -118,7 +117,8 @@ void end_what_is_over(Draft& draft) {
   end_resync(draft);
   std::erase_if(record.guests, [&](const Member& guest) {
     if (guest.lease_until > draft.now) return false;
-    draft.note(EventKind::kPartyLapsed, nullptr, guest).text = "it had come to look";
+    draft.note(EventKind::kPartyLapsed, nullptr, guest).text =
+        "its lease expired while it waited to check the database";
     return true;
   });
   std::erase_if(record.rounds, [&](const Round& round) {
@@ -164,7 +164,7 @@ Reply on_renew(Draft& draft, const Renew& renew) {
     keep(guest);
   }
   for (Round& round : draft.record.rounds) {
-    // A lease that has ended may revive the member, never the applier.
+    // Renewing an expired lease may revive the member, but never the grant.
     if (!round.grant || round.grant->incarnation != renew.incarnation ||
         (round.grant->token != renew.token && !PLANTED(stale_renewal_counts)) ||
         (round.grant->lease_until <= draft.now && !PLANTED(applier_revived))) {
@@ -178,7 +178,7 @@ Reply on_renew(Draft& draft, const Renew& renew) {
   }
   if (!known) {
     return refused(ErrorCode::kNotFound, "MEMBER_UNKNOWN",
-                   "no round of target " + draft.record.target.value + " knows this process; join again",
+                   "this process is not in any round of target " + draft.record.target.value + "; join again",
                    {{"target", draft.record.target.value}});
   }
   reply.verdict = Verdict::kDone;
@@ -191,7 +191,8 @@ void on_grace(Draft& draft, const Grace& grace) {
   if (draft.record.gate.expire_after.count() > 0) draft.record.gate.expiry_from = draft.now;
   std::size_t extended = 0;
   const auto extend = [&](auto& holder) {
-    // Once per lease: only a real renewal earns the next grace, so that a crash loop cannot keep the dead alive.
+    // Once per lease: only a real renewal allows another grace, so that a crash loop cannot extend a lease
+    // indefinitely.
     if ((holder.graced && !PLANTED(grace_every_time)) || holder.lease_until >= draft.now + holder.lease_ttl) return;
     holder.lease_until = draft.now + holder.lease_ttl;
     holder.graced = true;
@@ -205,7 +206,7 @@ void on_grace(Draft& draft, const Grace& grace) {
     if (round.grant) extend(*round.grant);
   }
   for (Member& guest : draft.record.guests) extend(guest);
-  // Whoever began anew may have begun with an old copy of the store: in truth a round may be further than it is here.
+  // The daemon may have started on an old copy of the store, so the round may have progressed further than recorded.
   if (Round* held = draft.holder()) {
     if (held->grant) held->grant->unsure = true;
     if (held->state == State::kRecovering) assume_run(draft, *held);

@@ -15,7 +15,7 @@ Reply acknowledge(Draft& draft, const Leave& leave) {
     }
     if (party.empty() && !PLANTED(nobody_acknowledges)) {
       return refused(ErrorCode::kInvalidArgument, "PARTY_MISSING",
-                     "an acknowledgement by a process that never joined names its party");
+                     "party is required when a process that never joined acknowledges a failure");
     }
     if (round.acknowledged.insert(party).second) {
       Event& event = draft.note(EventKind::kAcknowledged, &round);
@@ -24,7 +24,7 @@ Reply acknowledge(Draft& draft, const Leave& leave) {
     }
     return done(&round);
   }
-  return done();  // it has retired: nobody will be told of it again
+  return done();  // the round has retired, so it will not be reported again
 }
 
 void depart(Draft& draft, Round& round, const IncarnationId& incarnation, const std::string& reason) {
@@ -37,7 +37,7 @@ void depart(Draft& draft, Round& round, const IncarnationId& incarnation, const 
   }
 }
 
-// The applier's run has ended with its session: what stands in the target is known, and somebody else may go on.
+// The applier's run and session have ended, so the target's state is known and another member may continue.
 void end_run(Draft& draft, Round& round, const Leave& leave) {
   round.last_run->ended = true;
   Outcome outcome;
@@ -46,21 +46,21 @@ void end_run(Draft& draft, Round& round, const Leave& leave) {
   if (leave.finding) outcome.steps_done = static_cast<std::uint32_t>(leave.finding->committed.size());
   if (leave.finding && leave.finding->kind == Finding::Kind::kOutcome && leave.finding->outcome &&
       leave.finding->outcome->round == round.id) {
-    outcome.message = "the outcome stood in the target when the applier left";
+    outcome.message = "the outcome was already in the database when the applier left";
     outcome.in_target = true;
     return draft.conclude(round, leave.finding->outcome->state, std::move(outcome));
   }
   if (leave.finding && leave.finding->kind == Finding::Kind::kBegun && !(round.sever && PLANTED(sever_beats_begun))) {
     outcome.message = "the applier left, and step " + leave.finding->step.value +
-                      " runs outside a transaction; it was begun and not finished" + kResolveAdvice;
+                      " runs outside a transaction and may be partly applied" + kResolveAdvice;
     return draft.conclude(round, State::kIndeterminate, std::move(outcome));
   }
   if (round.sever) {
     outcome.message =
-        "severed by " + round.sever->actor + " (" + round.sever->reason + "); the applier confirmed that its run ended";
+        "aborted by " + round.sever->actor + " (" + round.sever->reason + "); the applier confirmed that its run ended";
     return draft.conclude(round, State::kFailed, std::move(outcome));
   }
-  if (round.state == State::kApplying) draft.recover(round, "the applier left with its session ended: " + leave.reason);
+  if (round.state == State::kApplying) draft.recover(round, "the applier closed its session and left: " + leave.reason);
 }
 
 }  // namespace
@@ -73,8 +73,8 @@ Reply on_leave(Draft& draft, const Leave& leave) {
     if (!PLANTED(leaves_while_running) && round.state == State::kApplying && round.grant->incarnation == incarnation &&
         !(leave.session_ended && leave.token == round.grant->token)) {
       return refused(ErrorCode::kFailedPrecondition, "APPLIER_RUNNING",
-                     "this process applies round " + round.id.value +
-                         "; it can leave once its transaction is rolled back and its session ended");
+                     "this process is applying round " + round.id.value +
+                         "; it can leave once its transaction is rolled back and its session has ended");
     }
   }
   Reply reply = done();
@@ -84,7 +84,7 @@ Reply on_leave(Draft& draft, const Leave& leave) {
     depart(draft, round, incarnation, reason);
     if (granted && round.state == State::kElected) {
       if (round.grant->unsure) assume_run(draft, round);
-      draft.recover(round, "the elected applier " + round.grant->party.value + " left before it claimed");
+      draft.recover(round, "the elected applier " + round.grant->party.value + " left before claiming the fence");
     } else if (leave.session_ended && round.last_run && round.last_run->incarnation == incarnation &&
                round.last_run->token == leave.token &&
                (granted || (round.state == State::kRecovering && draft.record.token == leave.token))) {

@@ -1,4 +1,4 @@
-// What an operator does: sever, resolve, pin, excuse, rebind. Every one of it is an event that names who and why.
+// Operator actions: sever, resolve, pin, excuse, rebind and archive. Each is an event with the actor and the reason.
 #include <algorithm>
 #include <utility>
 
@@ -17,13 +17,13 @@ Reply no_such_round(const Record& record, const RoundId& id) {
 }
 
 void sever_one(Draft& draft, Round& round, const SeverRound& command) {
-  const std::string why = "severed by " + command.actor + ": " + command.reason;
+  const std::string why = "aborted by " + command.actor + ": " + command.reason;
   if (!round.sever) end_ballots_for(draft, round.plan);
   if (round.state == State::kGathering) {
-    round.sever = Sever{command.actor, command.reason, draft.now, {}};  // its members are told why, not only that
+    round.sever = Sever{command.actor, command.reason, draft.now, {}};  // so that its members learn the reason
     return draft.end(round, State::kDissolved, why);
   }
-  if (round.sever) return;  // the first one stands
+  if (round.sever) return;  // the first sever is kept
   if (round.grant && round.grant->unsure) assume_run(draft, round);
   round.sever = Sever{command.actor, command.reason, draft.now, {}};
   const Duration lease = round.grant ? round.grant->lease_ttl : draft.settings.lease;
@@ -32,7 +32,7 @@ void sever_one(Draft& draft, Round& round, const SeverRound& command) {
   Event& event = draft.note(EventKind::kSevered, &round);
   event.text = command.reason;
   event.actor = command.actor;
-  // Nothing of it ever ran, or what ran is confirmed to have ended: there is nothing to wait for.
+  // Nothing has run, or the run is confirmed to have ended, so there is nothing to wait for.
   if (!round.last_run || round.last_run->ended) {
     Outcome outcome;
     outcome.message = why + (round.last_run ? "" : "; nothing was applied");
@@ -93,7 +93,7 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
     if (round == nullptr) return no_such_round(record, sever.round);
     if (is_final(round->state) && !PLANTED(severs_ended)) {
       return refused(ErrorCode::kFailedPrecondition, "ROUND_ENDED",
-                     "round " + round->id.value + " has ended already: " + std::string(to_string(round->state)));
+                     "round " + round->id.value + " has already ended: " + std::string(to_string(round->state)));
     }
     chosen.push_back(round->id);
   } else if (const Round* held = draft.holder()) {
@@ -105,11 +105,14 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
   }
   if (chosen.empty()) {
     return refused(ErrorCode::kNotFound, "NOTHING_TO_SEVER",
-                   "no round of target " + record.target.value + " gathers or applies");
+                   "target " + record.target.value + " has no active round to abort");
   }
   if (draft.find(chosen.front())->state == State::kIndeterminate && !PLANTED(severs_unknown)) {
-    return refused(ErrorCode::kFailedPrecondition, "ROUND_INDETERMINATE",
-                   "round " + chosen.front().value + " is INDETERMINATE: there is nothing to stop; use syzygy resolve");
+    return refused(
+        ErrorCode::kFailedPrecondition, "ROUND_INDETERMINATE",
+        "round " + chosen.front().value +
+            " is INDETERMINATE and cannot be aborted; for the commands that resolve it, see syzygy status --target " +
+            record.target.value);
   }
   Reply reply;
   reply.verdict = Verdict::kDone;
@@ -126,20 +129,20 @@ Reply on_resolve_begin(Draft& draft, const ResolveBegin& begin) {
   if (round->state != State::kIndeterminate) {
     return refused(ErrorCode::kFailedPrecondition, "NOT_INDETERMINATE",
                    "round " + round->id.value + " is " + std::string(to_string(round->state)) +
-                       "; only INDETERMINATE is resolved");
+                       "; only an INDETERMINATE round can be resolved");
   }
   if ((record.resync || draft.now < draft.settings.quiet_until) && !PLANTED(resync_resolves)) {
     return refused(ErrorCode::kAborted, "RESYNCHRONISING",
-                   "target " + record.target.value + " resynchronises (" +
-                       (record.resync ? record.resync->why : "another server answers for the store") +
-                       "): nothing is granted meanwhile; begin again when that is over, see syzygy status --target " +
-                       record.target.value);
+                   "target " + record.target.value + " is resynchronising (" +
+                       (record.resync ? record.resync->why : "the store's server has changed") +
+                       "); retry when that has ended, see syzygy status --target " + record.target.value);
   }
   if ((begin.seen < round->outcome->revision || begin.seen > record.revision) && !PLANTED(resolve_unseen)) {
     return refused(ErrorCode::kAborted, "REVISION_STALE",
-                   "you saw revision " + std::to_string(begin.seen.value) + ", but the round became INDETERMINATE at " +
-                       std::to_string(round->outcome->revision.value) + " and the target is at " +
-                       std::to_string(record.revision.value) + "; look again with syzygy status");
+                   "the request is based on revision " + std::to_string(begin.seen.value) +
+                       ", but the round became INDETERMINATE at " + std::to_string(round->outcome->revision.value) +
+                       " and the target is at " + std::to_string(record.revision.value) +
+                       "; check syzygy status --target " + record.target.value + " and retry");
   }
   record.token = record.token.next();
   round->resolution = Resolution{begin.request.incarnation, begin.actor, record.token};
@@ -159,32 +162,34 @@ Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish) {
   if (round->state != State::kIndeterminate || !round->resolution ||
       (round->resolution->token != finish.token && !PLANTED(resolve_stale)) ||
       round->resolution->incarnation != finish.request.incarnation) {
-    return refused(ErrorCode::kAborted, "RESOLUTION_STALE",
-                   "round " + round->id.value + " is " + std::string(to_string(round->state)) +
-                       ", and this resolution does not hold its token; begin again with syzygy resolve");
+    return refused(
+        ErrorCode::kAborted, "RESOLUTION_STALE",
+        "round " + round->id.value + " is " + std::string(to_string(round->state)) +
+            ", and this resolution no longer holds its token; check syzygy status, then run syzygy resolve again");
   }
   Outcome outcome;
   outcome.applier = round->last_run ? round->last_run->party : PartyName{};
   outcome.token = finish.token;
   outcome.message = "resolved by " + finish.actor + ": " + finish.reason;
   if (finish.claimed && finish.found && finish.found->round == round->id) {
-    outcome.message = "this round's outcome stood in the target; " + outcome.message;
+    outcome.message = "the round's outcome was found in the database; " + outcome.message;
     outcome.in_target = true;
     outcome.token = finish.found->token;
     return resolve(draft, *round, finish.found->state, std::move(outcome), finish.actor);
   }
   if (finish.verdict != State::kSucceeded && finish.verdict != State::kFailed && !PLANTED(verdict_unchecked)) {
-    return refused(ErrorCode::kInvalidArgument, "VERDICT_INVALID", "a resolution is SUCCEEDED or FAILED");
+    return refused(ErrorCode::kInvalidArgument, "VERDICT_INVALID", "the verdict must be SUCCEEDED or FAILED");
   }
   if (record.binding && !finish.claimed && !finish.attest_database_gone && !PLANTED(resolve_unclaimed)) {
-    return refused(
-        ErrorCode::kFailedPrecondition, "CLAIM_REQUIRED",
-        "the fence of this target was not claimed; pass --database, or --attest-database-gone if it no longer exists");
+    return refused(ErrorCode::kFailedPrecondition, "CLAIM_REQUIRED",
+                   "resolving needs to claim the fence in the target database; pass --database, or "
+                   "--attest-database-gone if the database no longer exists");
   }
   if (!PLANTED(resolve_unattested) && !finish.attest_stopped && !finish.attest_database_gone) {
-    return refused(ErrorCode::kFailedPrecondition, "ATTESTATION_REQUIRED",
-                   "the target holds no outcome of round " + round->id.value +
-                       "; make sure that processes and sessions of the lost run are gone, then pass --attest-stopped");
+    return refused(
+        ErrorCode::kFailedPrecondition, "ATTESTATION_REQUIRED",
+        "no outcome was found for round " + round->id.value +
+            "; check that the lost run's processes and database sessions have ended, then pass --attest-stopped");
   }
   return resolve(draft, *round, finish.verdict, std::move(outcome), finish.actor);
 }
@@ -203,7 +208,7 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
                        record.target.value);
   }
   if (excuses || set.change_pin) {
-    // A pinned roster that is excused to the last party could be completed by nobody.
+    // A pinned roster with every party excused could never be completed.
     std::set<PartyName> left;
     if (set.change_pin && set.pin) left = set.pin->roster;
     if (!set.change_pin && record.pin) left = record.pin->quorum.roster;
@@ -214,8 +219,8 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
     if (excuses) left.erase(*set.excuse);
     if (rostered && left.empty() && !PLANTED(roster_emptied)) {
       return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",
-                     "that would leave nobody of the pinned roster who is not excused, so that no quorum could ever be "
-                     "complete; pin another roster, or end an excuse first");
+                     "every party of the pinned roster would be excused, so the quorum could never be reached; pin "
+                     "another roster, or end an excuse first");
     }
   }
   if (excuses) {
@@ -224,15 +229,15 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
     }
     if (!record.excuses.contains(*set.excuse) && record.excuses.size() >= draft.settings.parties_max &&
         !PLANTED(excuses_without_end)) {
-      return refused(
-          ErrorCode::kResourceExhausted, "EXCUSES_LIMIT",
-          "target " + record.target.value + " has " + std::to_string(record.excuses.size()) + " excuses already");
+      return refused(ErrorCode::kResourceExhausted, "EXCUSES_LIMIT",
+                     "target " + record.target.value + " already has " + std::to_string(record.excuses.size()) +
+                         " excuses, which is the limit; end one with --end");
     }
   }
   if (set.rebind && draft.holder() != nullptr && !PLANTED(rebound_while_held)) {
     return refused(ErrorCode::kFailedPrecondition, "TARGET_BUSY",
                    "target " + record.target.value + " is held by round " + draft.holder()->id.value +
-                       "; rebind it when that has ended, or sever or resolve it first");
+                       "; wait for that round to end, or abort or resolve it, then retry");
   }
   Reply reply = done();
   reply.notice = creation_notice(record);
@@ -276,7 +281,7 @@ Reply on_set_target(Draft& draft, const SetTarget& set) {
     said.text = "rebound to database " + set.rebind->database + ": " + set.reason;
     bind(draft, *set.rebind, std::move(said));
   }
-  supersede_requorumed(draft, "the pin or an excuse changed the effective quorum");
+  supersede_on_quorum_change(draft, "the pin or an excuse changed the effective quorum");
   return reply;
 }
 

@@ -13,14 +13,15 @@ constexpr std::size_t kPastSteps = 256;
 
 bool has_outcome(const Round& round) { return round.state == State::kSucceeded || round.state == State::kFailed; }
 
-// Its parties went on in another round, or were called back: nobody waited for anything to the end.
+// Whether its parties moved to another round or were cancelled, so that none waited until its deadline.
 bool says_nothing(const Round& round) {
   if (round.state == State::kSuperseded) return true;
-  return round.state == State::kExpired &&
-         std::ranges::none_of(round.members, [&](const Member& member) { return waited_in_vain(round, member); });
+  return round.state == State::kExpired && std::ranges::none_of(round.members, [&](const Member& member) {
+           return waited_until_deadline(round, member);
+         });
 }
 
-// One process for each party: who counted at the end, else the newest.
+// One member per party: the one that counted at the end, otherwise the newest.
 std::vector<Member> one_each(const std::vector<Member>& members) {
   std::map<PartyName, const Member*> newest;
   for (const Member& member : members) {
@@ -33,7 +34,7 @@ std::vector<Member> one_each(const std::vector<Member>& members) {
   return out;
 }
 
-// What stays is for people: that somebody came, not how.
+// A retired round records only that a party joined, not how.
 void forget_vote(Member& member) {
   member.vote_until = member.voted_since = Instant{};
   member.absent = false;
@@ -50,8 +51,8 @@ void add_names(const Round& round, std::set<PartyName>& names) {
 
 }  // namespace
 
-bool waited_in_vain(const Round& round, const Member& member) {
-  // Clients leave by themselves a moment before the deadline that the record knows.
+bool waited_until_deadline(const Round& round, const Member& member) {
+  // Clients leave shortly before the deadline that is in the record.
   constexpr Duration kLeavesEarly{5'000};
   return round.state == State::kExpired && member.deadline <= round.ended_at + kLeavesEarly;
 }
@@ -72,7 +73,7 @@ void keep_past(Record& record, const Round& retires) {
     kept.members = one_each(retires.members);
     for (Member& member : kept.members) {
       forget_vote(member);
-      if (!has_outcome(kept)) member.standing = waited_in_vain(kept, member) ? Standing::kLive : Standing::kLeft;
+      if (!has_outcome(kept)) member.standing = waited_until_deadline(kept, member) ? Standing::kLive : Standing::kLeft;
     }
     kept.completed_by.reset();
     kept.acknowledged.clear();
@@ -84,7 +85,7 @@ void keep_past(Record& record, const Round& retires) {
   if (other != nullptr) {
     for (Member member : one_each(other->members)) {
       if (std::ranges::find(kept.members, member.party, &Member::party) != kept.members.end()) continue;
-      // Awaited still, where the newer round came to nothing; else only a name that is known.
+      // Still expected if the newer round has no outcome; otherwise only a known name.
       const bool awaited = replaces && !has_outcome(kept) && member.standing != Standing::kLeft;
       member.standing = awaited ? Standing::kLapsed : Standing::kLeft;
       forget_vote(member);
@@ -101,13 +102,13 @@ void keep_past(Record& record, const Round& retires) {
 
 void learn_history(Record& record, const Snapshot& seen, bool checked) {
   std::vector<StepId> standing = seen.standing;
-  if (standing.empty() && !seen.standing_all) {  // an older client, or Django's: what it knows, newest first
+  if (standing.empty() && !seen.standing_all) {  // an older client or Django: newest first
     for (auto step = seen.recent.rbegin(); step != seen.recent.rend(); ++step) {
       if (step->direction == Direction::kUp) standing.push_back(step->id);
     }
     if (standing.empty()) return;
   }
-  // Read before the last success, it says nothing new; unless somebody has looked because of that one.
+  // A snapshot from before the last success is outdated, unless the client has checked because of that success.
   if (seen.token < record.history.token && !checked) return;
   record.history = KnownHistory{std::move(standing), seen.standing_all, seen.token};
 }
@@ -165,7 +166,7 @@ std::string name_of(const Record& record, const Step& step) {
   return name == record.step_names.end() ? "" : name->second;
 }
 
-// Two steps for each name: what is named, and the name as an id.
+// Each name takes two steps: the step itself, and the name as an ID.
 Round as_round(const StepNames& names) {
   Round round;
   round.id = kNamesRound;
@@ -199,7 +200,7 @@ std::set<PartyName> known_parties(const Record& record) {
 std::set<PartyName> usual_parties(const Record& record, const Round& round) {
   const Round* before = nullptr;
   for (const Round& other : record.rounds) {
-    if (other.generation < round.generation && has_outcome(other)) before = &other;  // they rise
+    if (other.generation < round.generation && has_outcome(other)) before = &other;  // in ascending order
   }
   std::set<PartyName> names;
   if (before == nullptr && record.past && record.past->generation < round.generation) before = &*record.past;

@@ -1,7 +1,7 @@
-// past.h - what stays of a target's rounds once they have retired: its last outcome, and the names of all who came.
+// past.h - what a record keeps of retired rounds: the last outcome, and the names of all parties that joined.
 //
-// Nothing is decided by it but whether a name is known: it tells people what they would else have to remember. It is
-// kept as one round (Record::past), of which old daemons take no notice. Pure.
+// It is for display and for checking whether a name is known; no outcome depends on it. It is stored as one round
+// (Record::past), which older daemons ignore. Pure.
 #pragma once
 
 #include <set>
@@ -12,42 +12,42 @@
 
 namespace syzygy::round {
 
-// Of a round that retires now: kept in Record::past if it says more than what is there. An outcome says more than a
-// round that nobody was in at the end, unless that one began after it.
+// Keeps a retiring round in Record::past if it is more informative than the one there. An outcome ranks above a round
+// that ended without one, unless that round opened later.
 void keep_past(Record& record, const Round& retires);
 
-// Of a round that EXPIRED: it was there until it gave up, and was not called back before.
-bool waited_in_vain(const Round& round, const Member& member);
+// Whether the member of an EXPIRED round waited until its deadline, and was not cancelled earlier.
+bool waited_until_deadline(const Round& round, const Member& member);
 
-// Whether `a`, which has ended, says more about the target than `b`, which has ended too.
+// Whether `a` is more informative than `b`. REQUIRES: both have ended.
 bool says_more(const Round& a, const Round& b);
 
-// What somebody read in the target, and what a round that succeeded has changed there.
+// Updates Record::history from a joiner's snapshot, or from a round that succeeded.
 void learn_history(Record& record, const Snapshot& seen, bool checked);
 void learn_history(Record& record, const Round& succeeded);
 
-// KnownHistory as a round, and back: how a record keeps it.
+// KnownHistory is stored as a round.
 inline const RoundId kHistoryRound{"history"};
 Round as_round(const KnownHistory& history);
 KnownHistory history_of(const Round& round);
 
-// Of a join that has opened a round. Names of steps that no round holds any more are forgotten.
+// Stores the names sent by a join that opened a round, and drops those of steps that no round has.
 void learn_step_names(Record& record, const StepNames& told);
-// "": only its id is known.
+// Empty if only the step's ID is known.
 std::string name_of(const Record& record, const Step& step);
 
-// StepNames as a round, and back.
+// StepNames is stored as a round.
 inline const RoundId kNamesRound{"names"};
 Round as_round(const StepNames& names);
 StepNames step_names_of(const Round& round);
 
-// Whoever ever came to this target, or is on a roster of it.
+// Every party that has joined, voted or reported on this target, or is on one of its rosters.
 std::set<PartyName> known_parties(const Record& record);
 
-// Whoever was in the round before `round` until its end, or was awaited there after he had been in the one before.
+// The parties that stayed in the previous round until it ended, or were expected there because of an earlier one.
 std::set<PartyName> usual_parties(const Record& record, const Round& round);
 
-// Of `names` the one that somebody who typed `name` may have meant; empty: none is near.
+// The name of which `name` is most likely a misspelling; empty if none is close.
 std::string nearest(const PartyName& name, const std::set<PartyName>& names);
 
 }  // namespace syzygy::round

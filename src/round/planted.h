@@ -1,7 +1,7 @@
-// planted.h - one deliberate bug for each invariant and guard, to see that the tests catch it.
+// planted.h - mutants: one deliberate bug for each invariant and guard, to check that the tests catch it.
 //
-// PLANTED(name) is false in every build but one: the tests' syzygy_round_planted, where it is true for the bug that was
-// chosen at run time. Each row has its site, and each site its row (tests/round/planted_test.cpp).
+// PLANTED(name) is false in every build except the tests' syzygy_round_planted, where it is true for the bug chosen at
+// run time. tests/round/planted_test.cpp checks that rows and uses match.
 #pragma once
 
 #include "base/planted.h"
@@ -18,27 +18,27 @@ namespace syzygy::round {
   X(counts_replaced, "2", "a party counts once for each of its incarnations") \
   X(counts_excused, "1", "an excused party counts") \
   X(counts_off_roster, "1", "a party off the roster counts") \
-  X(counts_lapsed, "1", "whoever has fallen silent counts") \
+  X(counts_lapsed, "1", "a member with an expired lease counts") \
   X(elects_excused, "election", "an excused party is the first applier") \
   X(rejoin_counts_anew, "13", "the same incarnation joining again is a newcomer") \
   X(old_pushes_back, "replacing", "a replaced incarnation that renews counts again") \
-  X(heir_lacks_steps, "applier lost", "who lacks a remaining step takes over") \
+  X(heir_lacks_steps, "applier lost", "a member that lacks a remaining step takes over") \
   X(sever_beats_outcome, "7", "a sever wins over the outcome in the target") \
   X(sever_beats_begun, "applier lost", "a sever wins over a step that was begun and not finished") \
-  X(sever_beats_unknown, "applier lost", "a sever ends a run whose steps nobody could compare") \
-  X(resync_skipped, "15", "a store that went back in time is believed") \
-  X(unrest_ignored, "15", "a record that begins anew takes every target for one at rest") \
+  X(sever_beats_unknown, "applier lost", "a sever ends a run whose steps could not be compared") \
+  X(resync_skipped, "15", "a store that was rolled back is trusted") \
+  X(unrest_ignored, "15", "a new record assumes that its target is idle") \
   X(resync_elects, "15", "grants during resynchronisation") \
-  X(resync_again, "15", "a life that was resynchronised is resynchronised again for each who comes late") \
+  X(resync_again, "15", "each late client restarts the resynchronisation of its epoch") \
   X(resync_foreign_row, "15", "the row of another database is taken for this one's") \
   X(resync_row_unread, "15", "a claim that the target refuses is no evidence") \
-  X(resync_outcome_lost, "7", "an outcome that was told before is not told again") \
+  X(resync_outcome_lost, "7", "an outcome that was reported before the rollback is lost") \
   X(suspicion_ignored, "15", "another server answers, and is believed at once") \
   X(resync_resolves, "RESYNCHRONISING", "an operator is granted a token during resynchronisation") \
   X(resync_token_low, "15", "the next token is not above the target's own") \
-  X(resync_token_reset, "15", "the token begins anew with the store's new life") \
-  X(resync_keeps_ended, "7", "a round that ended in the lost life goes on") \
-  X(restart_knows_all, "9", "a grant from before the daemon began is known to have come to nothing") \
+  X(resync_token_reset, "15", "the token restarts with the new epoch") \
+  X(resync_keeps_ended, "7", "a round that ended in the lost epoch continues") \
+  X(restart_knows_all, "9", "a grant from before a restart is assumed not to have run") \
   X(resync_forgets_round, "15", "a round that a client was in is forgotten") \
   X(visit_believed, "9", "a visitor with nothing pending ends a round in RECOVERING") \
   X(anything_succeeds, "9", "a claim that found something else pending is a success") \
@@ -49,19 +49,19 @@ namespace syzygy::round {
   X(indeterminate_frees_target, "3", "an INDETERMINATE round does not hold its target") \
   X(suffix_without_history, "10", "a suffix joins without the history that makes it one") \
   X(success_answers_always, "late party", "a revert is never applied again") \
-  X(failure_told_again, "23", "an acknowledged failure is told for ever") \
+  X(failure_told_again, "23", "an acknowledged failure is reported forever") \
   X(forgets_opaque, "opaque plan", "the last opaque success is forgotten") \
   X(binding_ignored, "TARGET_MISMATCH", "two databases under one name") \
-  X(any_database_replaces, "TARGET_MISMATCH", "whatever database comes takes the place of the one before") \
-  X(gone_database_returns, "TARGET_MISMATCH", "a late join brings the database back whose place another took") \
+  X(any_database_replaces, "TARGET_MISMATCH", "any joiner's database replaces the bound one") \
+  X(gone_database_returns, "TARGET_MISMATCH", "a late join rebinds a database that was replaced") \
   X(success_outlives_database, "24", "what succeeded in a database that is gone answers for the one in its place") \
   X(unknown_outlives_database, "indeterminate", "what a lost run left in a database that is gone holds the one in its place") \
-  X(lack_unheard, "24", "who was told a success, looked, and lacks its steps is told the same again") \
+  X(lack_unheard, "24", "a client that found a success's steps missing receives that success again") \
   X(pin_ignored, "pin", "the joiner overrules the pin") \
   X(excuse_below_one, "excuse", "excuses lower N to nothing") \
   X(pin_keeps_gatherings, "11", "a changed pin leaves gathering rounds as they are") \
   X(indeterminate_not_told, "indeterminate", "joiners gather beside an INDETERMINATE round") \
-  X(visit_never_settles, "visit", "nobody looks for a round in RECOVERING") \
+  X(visit_never_settles, "visit", "a visitor never settles a RECOVERING round") \
   X(generation_reused, "12", "two rounds share a generation") \
   X(token_not_raised, "4", "a token seen in the target is ignored") \
   X(shared_step_kept, "obsolete", "a gathering round outlives the success of its step") \
@@ -79,53 +79,53 @@ namespace syzygy::round {
   X(token_reused, "4", "two grants under one token") \
   X(elects_later, "18", "a complete quorum waits for the next tick") \
   X(dead_waiter_counts, "22", "a waiter that dies takes the run along") \
-  X(quorum_unasked, "QUORUM_MISSING", "a round that nobody said the size of") \
+  X(quorum_unasked, "QUORUM_MISSING", "a round opens without a quorum") \
   X(severs_ended, "ROUND_ENDED", "a round that has ended is severed") \
   X(severs_unknown, "ROUND_INDETERMINATE", "an INDETERMINATE round is severed") \
-  X(elects_voter, "election", "one who may not apply is elected") \
-  X(elects_declined, "election", "one who has just declined is elected") \
+  X(elects_voter, "election", "a member that may not apply is elected") \
+  X(elects_declined, "election", "a member that has just declined is elected") \
   X(newest_not_favoured, "election", "the completing join is not preferred") \
-  X(waits_for_ever, "20", "a round that nobody can apply never ends") \
+  X(waits_for_ever, "20", "a round that no member can apply never ends") \
   X(unfenced_resumed, "applier lost", "an unfenced run is resumed") \
-  X(settler_applies, "10", "who was elected to look applies") \
+  X(settler_applies, "10", "a member elected to settle applies") \
   X(stale_claim_counts, "16", "the token of a claim is not looked at") \
   X(stale_report_counts, "16", "the token of a report is not looked at") \
-  X(stale_progress_counts, "16", "anybody may say how far the run is") \
+  X(stale_progress_counts, "16", "any process may report progress") \
   X(stale_renewal_counts, "16", "the token of a heartbeat is not looked at") \
   X(late_report_counts, "16", "the old applier is believed after a higher token") \
   X(partial_plan_applied, "10", "the first claim applies what is left") \
   X(begun_step_resumed, "applier lost", "a begun step is run again") \
-  X(lost_rounds_step_run_again, "10", "a step that a lost round had begun holds nobody up") \
+  X(lost_rounds_step_run_again, "10", "a step that a lost round had begun is run again") \
   X(outcome_ignored, "9", "the outcome in the target is not looked at") \
   X(fenced_out_fails, "fencing", "being fenced out is a failure") \
   X(final_round_changes, "6", "a decline touches finished rounds") \
-  X(resolve_unattested, "ATTESTATION_REQUIRED", "nobody attests that the run has stopped") \
+  X(resolve_unattested, "ATTESTATION_REQUIRED", "a resolution needs no attestation") \
   X(resolve_stale, "RESOLUTION_STALE", "a resolution that was overtaken counts") \
   X(repeated_executed, "13", "a repeated request is executed again") \
   X(altered_accepted, "REQUEST_REUSED", "another body under an old id is answered") \
   X(old_executed, "REQUEST_OLD", "an older request is executed") \
   X(time_backwards, "time", "a clock that goes back takes the record along") \
-  X(limits_ignored, "GATHERING_LIMIT", "gathering rounds without end") \
+  X(limits_ignored, "GATHERING_LIMIT", "gathering rounds are unlimited") \
   X(round_named_twice, "ROUND_ENDED_MEANWHILE", "a join that is executed again opens a second round of one name") \
   X(record_without_end, "RECORD_LIMIT", "a record grows until the store refuses it, and with it every report") \
-  X(parties_without_end, "PARTIES_LIMIT", "parties without end") \
-  X(requests_without_end, "REQUESTS_LIMIT", "remembered requests without end") \
-  X(excuses_without_end, "EXCUSES_LIMIT", "excuses without end") \
+  X(parties_without_end, "PARTIES_LIMIT", "parties are unlimited") \
+  X(requests_without_end, "REQUESTS_LIMIT", "remembered requests are unlimited") \
+  X(excuses_without_end, "EXCUSES_LIMIT", "excuses are unlimited") \
   X(token_believed, "TOKEN_IMPLAUSIBLE", "a fence row of nonsense raises the token for ever") \
   X(finding_unchecked, "FINDING_INVALID", "a claim that names a step beyond the plan") \
-  X(nobody_acknowledges, "PARTY_MISSING", "an acknowledgement of nobody") \
-  X(resolve_unseen, "REVISION_STALE", "an operator resolves what he has not seen") \
+  X(nobody_acknowledges, "PARTY_MISSING", "an acknowledgement without a party is accepted") \
+  X(resolve_unseen, "REVISION_STALE", "an operator resolves from an outdated revision") \
   X(resolve_unclaimed, "CLAIM_REQUIRED", "a resolution without a claim in the target") \
   X(verdict_unchecked, "VERDICT_INVALID", "a resolution to any state") \
-  X(actor_forgotten, "resolution", "nobody knows who resolved") \
+  X(actor_forgotten, "resolution", "a resolution does not record its actor") \
   X(roster_emptied, "ROSTER_EMPTY", "the last of a pinned roster is excused") \
   X(roster_excused_away, "ROSTER_EMPTY", "a round opens whose whole roster is excused") \
-  X(rebound_while_held, "TARGET_BUSY", "a target is bound anew below a run") \
+  X(rebound_while_held, "TARGET_BUSY", "a target is rebound during a run") \
   X(votes_die_with_process, "votes", "a vote ends with the process that cast it") \
   X(votes_die_with_round, "votes", "a vote ends with a round that came to nothing") \
   X(votes_twice, "votes", "a party has a vote for each plan that it ever had") \
   X(old_votes_count, "votes", "an old copy of the store brings withdrawn votes back") \
-  X(nobody_stays, "votes", "whoever completes the quorum by his vote goes, too") \
+  X(nobody_stays, "votes", "the voter that completes the quorum exits too") \
   X(withdrawn_too_late, "VOTE_COUNTED", "a vote is withdrawn from a round that was elected with it") \
   X(votes_for_any, "PLAN_AMBIGUOUS", "a vote for two plans goes to the later one") \
   X(gate_ignored, "17", "old code runs, and the plan that breaks it is applied") \
@@ -133,10 +133,10 @@ namespace syzygy::round {
   X(blind_is_clear, "gate", "a party that never reported is taken for clear") \
   X(unattended_passes, "gate", "an unattended run passes a gate that has never seen old code") \
   X(hold_ignored, "gate", "the hold is not waited for") \
-  X(blindness_untold, "gate", "nobody hears that the gate has never seen old code") \
+  X(blindness_untold, "gate", "there is no warning that the gate has never seen old code") \
   X(release_unasked, "RELEASE_MISSING", "a party does not say what its plan tolerates") \
   X(replaces_anybodys, "gate", "an instance confirms the end of another party's") \
-  X(presences_without_end, "PRESENCES_LIMIT", "instances without end") \
+  X(presences_without_end, "PRESENCES_LIMIT", "instances are unlimited") \
   X(lets_old_code_start, "gate", "old code is let in while its schema is taken away") \
   X(silence_unseen, "gate", "an instance whose lease is over is said to run") \
   X(buries_the_living, "PRESENCE_LIVE", "a live instance is confirmed gone") \
@@ -161,7 +161,7 @@ namespace syzygy::round {
   X(vote_restarts_hold, "gate", "each new vote for a step restarts its hold") \
   X(sleeps_over_hold, "18", "nothing wakes the record when a hold ends") \
   X(tolerated_not_frozen, "gate", "the named releases are not stored at the election") \
-  X(gate_forgets, "gate", "a store that begins anew takes its silence for nobody running")
+  X(gate_forgets, "gate", "a new store assumes that no instance is running")
 
 // Guards without a row above, and where they are held instead.
 #define SYZYGY_GUARDS_ELSEWHERE(X) \

@@ -1,7 +1,7 @@
-// presence.h - who runs which release of a target's application, as the instances themselves say.
+// presence.h - the application's running instances and their releases, as the instances report them.
 //
-// A live instance renews its lease; one that fell silent may still run, and stays until it is known to have ended. Ten
-// thousand of them are usual: copies of a record share them until one of the copies changes them.
+// A live instance renews its lease. A silent one may still be running, so it is kept until it is known to have ended.
+// Ten thousand instances are normal, so copies of a record share them until one copy changes them.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,8 @@ struct Presence {
   std::string host;
   Instant since;
   Instant lease_until;
-  bool held_back = false;  // it came while a round was applied that it does not survive
-  bool silent = false;     // its lease is over
+  bool held_back = false;  // it started while a round was applying a step that breaks it
+  bool silent = false;     // its lease has expired
   Instant silent_since;    // set only where silent instances expire
 
   friend bool operator==(const Presence&, const Presence&) = default;
@@ -36,7 +36,7 @@ class Presences {
     static const Map kNone;
     return map_ ? *map_ : kNone;
   }
-  // Of this copy alone from now on.
+  // Unshares the map first.
   Map& change() {
     if (!map_ || map_.use_count() > 1) map_ = std::make_shared<Map>(all());
     return *map_;

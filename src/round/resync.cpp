@@ -1,8 +1,7 @@
-// Resynchronisation: the store went back in time below this target, or began anew (PROTOCOL.md, "The store is in
-// trouble").
+// Resynchronisation after the store was rolled back or reset (PROTOCOL.md, "The store is in trouble").
 //
-// What was granted in the lost life may still be acted on for the longest lease and the lock delay. Until then the
-// record takes evidence and grants nothing (invariant 15); then its token is above everything that anybody brought.
+// A grant from the lost epoch may be in use for the longest lease plus the lock delay. During that time the record
+// accepts evidence and grants nothing (invariant 15). Afterwards its token is above every token seen.
 #include <algorithm>
 #include <utility>
 
@@ -15,20 +14,25 @@
 namespace syzygy::round {
 namespace {
 
-// A break-glass run claims the row's token + 2^20: that, or a little less where grants were never claimed, is no sign
-// of a lost life.
+// A break-glass run claims the row's token + 2^20. That increment, or slightly less if grants were never claimed, does
+// not indicate a lost epoch.
 constexpr std::uint64_t kBreakGlass = 1 << 20;
 constexpr std::uint64_t kUnclaimed = 1 << 16;
-// Tokens of the lost life that nobody brought, because nobody claimed them: skipped.
+// Skips tokens that the lost epoch granted but that were never claimed, and so never seen.
 constexpr std::uint64_t kLeap = 1'024;
 
-bool claimed_in_a_lost_life(Token row, Token known) {
+bool claimed_in_lost_epoch(Token row, Token known) {
   if (row <= known || row >= kTokenMax) return false;
   const std::uint64_t above = (row.value - known.value) % kBreakGlass;
   return above != 0 && above <= kBreakGlass - kUnclaimed;
 }
 
-// Lives that were resynchronised, the newest kept: beyond them only a higher token is news.
+std::string behind_database(Token row, Token known) {
+  return "the store was reset or restored: the database has token " + std::to_string(row.value) +
+         ", but the store has " + std::to_string(known.value);
+}
+
+// How many resynchronised epochs are remembered. For older ones, only a higher token is evidence.
 constexpr std::size_t kFormerMax = 16;
 
 struct Evidence {
@@ -54,62 +58,62 @@ Evidence evidence_of(const Record& record, const Command& command) {
   return {};
 }
 
-// A record that has only begun, and a target whose newest outcome is of its newest claim: whoever claimed last has
-// ended well, and whatever was granted since is below the next token. Then nobody has to wait.
+// Whether the record is new and the target's newest outcome belongs to its newest claim. The last run then ended
+// cleanly, and any later grant is below the next token, so no wait is needed.
 bool begins_at_rest(const Record& record, const Snapshot& seen) {
   if (record.generation.value > 0 || !record.rounds.empty() || seen.token >= kTokenMax) return false;
   return PLANTED(unrest_ignored) || (seen.last_outcome && seen.last_outcome->token == seen.token);
 }
 
-// Nothing is lost of a target on which nothing was ever claimed.
+// Nothing can have been lost for a target that was never claimed.
 bool never_claimed(const Evidence& evidence) {
   if (evidence.memory->token.value > 0 || evidence.memory->round) return false;
   return evidence.snapshot != nullptr ? evidence.snapshot->token.value == 0 : !evidence.joins;
 }
 
-// Why this record is of an older life than what `evidence` knows; empty: it is not.
+// Why the evidence shows that the record is outdated; empty if it does not.
 std::string older_than(const Record& record, const Evidence& evidence) {
   if (const Memory* memory = evidence.memory; memory != nullptr && memory->token < kTokenMax) {
     const bool known = std::ranges::find(record.former, memory->epoch) != record.former.end();
     if (memory->epoch == record.epoch && memory->revision > record.revision) {
-      return evidence.from + " saw revision " + std::to_string(memory->revision.value) + ", and the store has " +
-             std::to_string(record.revision.value);
+      return "the store was rolled back to revision " + std::to_string(record.revision.value) + " (" + evidence.from +
+             " saw revision " + std::to_string(memory->revision.value) + ")";
     }
     if (memory->epoch != record.epoch && (!known || PLANTED(resync_again)) && !never_claimed(evidence)) {
-      return evidence.from + " saw revision " + std::to_string(memory->revision.value) + " and token " +
-             std::to_string(memory->token.value) + " in a life of the store of which nothing is left";
+      return "the store was reset or restored (" + evidence.from + " saw revision " +
+             std::to_string(memory->revision.value) + " and token " + std::to_string(memory->token.value) +
+             " before that)";
     }
     if (memory->epoch != record.epoch && memory->token > record.token) {
-      return evidence.from + " saw token " + std::to_string(memory->token.value) +
-             " in an earlier life of the store, and this one has " + std::to_string(record.token.value);
+      return "the store was reset or restored and has token " + std::to_string(record.token.value) + " (" +
+             evidence.from + " saw token " + std::to_string(memory->token.value) + " before that)";
     }
   }
-  if (evidence.snapshot != nullptr && claimed_in_a_lost_life(evidence.snapshot->token, record.token) &&
+  if (evidence.snapshot != nullptr && claimed_in_lost_epoch(evidence.snapshot->token, record.token) &&
       !begins_at_rest(record, *evidence.snapshot)) {
-    return "the target holds token " + std::to_string(evidence.snapshot->token.value) + ", and the store knows of " +
-           std::to_string(record.token.value);
+    return behind_database(evidence.snapshot->token, record.token);
   }
   return {};
 }
 
-// Steps that we run in a database that we know are guarded there, or found begun.
+// Whether the round's steps run in a known database, where they are fenced or leave a begun marker.
 bool guarded(const Record& record, const Round& round) { return record.binding && !round.plan.opaque; }
 
-// Whoever held a grant may have gone further than this record knows.
+// The holder of a grant may have progressed further than this record shows.
 void begin(Draft& draft, const std::string& from, std::string why) {
   Record& record = draft.record;
   record.resync = Resync{draft.now, draft.now + draft.settings.resync(), why, {}};
   const std::string before = std::exchange(
       record.epoch,
       sha256_hex(record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + from + "\n" + why).substr(0, 32));
-  remember_life(record, before);
+  remember_ended(record, before);
   if (PLANTED(resync_token_reset)) record.token = Token{};
   draft.note(EventKind::kResyncBegun).text = std::move(why);
-  // One that was withdrawn since stands in an old copy again, and nobody is there to contradict it.
+  // An old copy may contain a vote that was since withdrawn, and no process is left to correct it.
   for (Round& round : record.rounds) {
     for (Member& member : round.members) {
       if (round.state == State::kGathering && member.absent && !PLANTED(old_votes_count))
-        end_vote(draft, round, member, "the store went back in time: vote again");
+        end_vote(draft, round, member, "the store was rolled back; vote again");
     }
   }
   if (!PLANTED(old_votes_count)) end_ballots(draft);
@@ -117,18 +121,18 @@ void begin(Draft& draft, const std::string& from, std::string why) {
   Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
   assume_run(draft, *held);
-  if (held->grant) draft.recover(*held, "the target resynchronises");
+  if (held->grant) draft.recover(*held, "the target is resynchronising");
 }
 
-// A daemon saw more of this life, and another round than this one, or none, in its place: it had ended. How, only the
-// target knows, whose fence keeps out what is left of it; one that no fence guards is not given up for that.
+// A daemon saw a later revision of this epoch in which the round no longer held the target, so it had ended. Only the
+// target has its outcome, and the fence stops what is left of its run. An unfenced round is kept.
 void end_if_forgotten(Draft& draft, const Memory& later) {
   const Round* held = draft.holder();
   if (held == nullptr || held->state == State::kIndeterminate || PLANTED(resync_keeps_ended)) return;
   if (!guarded(draft.record, *held) || (held->last_run && !held->last_run->fenced && !held->last_run->ended)) return;
   if (later.round && later.round->id == held->id) return;
   const RoundId gone = held->id;
-  draft.note(EventKind::kRoundRetired, held).text = "it had ended before the store lost that";
+  draft.note(EventKind::kRoundRetired, held).text = "it had ended before the store was rolled back";
   std::erase_if(draft.record.rounds, [&](const Round& round) { return round.id == gone; });
 }
 
@@ -136,7 +140,7 @@ void open_again(Draft& draft, const RememberedRound& seen) {
   Record& record = draft.record;
   Round round;
   round.id = seen.id;
-  round.effective = seen.quorum;  // what was asked for is not known, and nobody is refused for it
+  round.effective = seen.quorum;  // `asked` is unknown, so no joiner is refused because of it
   record.generation = record.generation.next();
   round.generation = record.generation;
   round.plan = seen.plan;
@@ -145,36 +149,36 @@ void open_again(Draft& draft, const RememberedRound& seen) {
   record.rounds.push_back(std::move(round));
   Event& event = draft.note(EventKind::kRoundOpened, &record.rounds.back());
   event.data = opened_data(record.rounds.back());
-  event.text = "again: the store had lost it";
+  event.text = "reopened after the store lost it";
 }
 
-// Somebody was told how this round ended: everybody is told the same.
+// This round's outcome was already reported, so all parties must receive the same one.
 void end_again(Draft& draft, const RememberedRound& seen) {
   Round* round = draft.find(seen.id);
   if (round == nullptr || is_final(round->state) || PLANTED(resync_outcome_lost)) return;
   if (round->state != State::kRecovering && round->state != State::kIndeterminate) {
-    draft.recover(*round, "it had ended before the store lost that");
+    draft.recover(*round, "it had ended before the store was rolled back");
   }
   Outcome outcome;
-  outcome.message = "as it was told before the store lost it";
+  outcome.message = "this outcome was reported before the store was rolled back";
   outcome.applier = seen.applier_party;
   outcome.token = seen.token;
   draft.conclude(*round, seen.state, std::move(outcome));
 }
 
-// A round that was seen beyond GATHERING holds its target again, to be judged when the resynchronisation ends.
+// A round that was seen beyond GATHERING holds its target again, and is assessed when the resynchronisation ends.
 void come_back(Draft& draft, const RememberedRound& seen) {
   if (seen.id.empty() || PLANTED(resync_forgets_round)) return;
   if (seen.state == State::kSucceeded || seen.state == State::kFailed) return end_again(draft, seen);
   if (!holds_target(seen.state)) return;
   if (const Round* held = draft.holder(); held != nullptr && held->id != seen.id) {
     if ((held->last_run ? held->last_run->token : Token{}) >= seen.token) return;
-    // The lost life elected the newer one, so it had ended this one; how is not known here, only in the target.
-    draft.note(EventKind::kRoundRetired, held).text = "its end was lost with the store";
+    // The lost epoch elected the newer round, so this one had ended. Only the target has its outcome.
+    draft.note(EventKind::kRoundRetired, held).text = "the store lost its outcome";
     const RoundId gone = held->id;
     std::erase_if(draft.record.rounds, [&](const Round& round) { return round.id == gone; });
   }
-  // Where two that remember contradict each other, what was given up in this very step stays so.
+  // If two memories conflict, a round that was discarded in this step stays discarded.
   const auto given_up = [&](const Event& event) {
     return event.kind == EventKind::kRoundRetired && event.round == seen.id;
   };
@@ -191,12 +195,13 @@ void come_back(Draft& draft, const RememberedRound& seen) {
     const bool fenced = (seen.fenced || (known && round->last_run->fenced)) && !round->plan.opaque;
     round->last_run = Run{seen.applier, seen.applier_party, seen.token, fenced, false};
   }
-  if (round->state == State::kGathering) draft.recover(*round, "it was seen further on");
+  if (round->state == State::kGathering)
+    draft.recover(*round, "it was seen in a later state before the store was rolled back");
 }
 
 }  // namespace
 
-void remember_life(Record& record, const std::string& life) {
+void remember_ended(Record& record, const std::string& life) {
   if (life.empty() || life == record.epoch || std::ranges::find(record.former, life) != record.former.end()) return;
   if (record.former.size() == kFormerMax) record.former.erase(record.former.begin());
   record.former.push_back(life);
@@ -224,7 +229,7 @@ void take_evidence(Draft& draft, const Command& command) {
     if (why.empty() && evidence.snapshot != nullptr && evidence.snapshot->token > record.token &&
         begins_at_rest(record, *evidence.snapshot)) {
       draft.raise_token(Token{evidence.snapshot->token.value + kLeap}, nullptr);
-      // Nor does it know who runs which release, until their instances have reported again.
+      // A new record also does not know which releases run, until the instances have reported again.
       const auto* join = std::get_if<Join>(&command);
       if (join != nullptr && !join->release.empty() && !PLANTED(gate_forgets))
         record.gate.unsure_until = draft.now + draft.settings.presence_lease;
@@ -234,7 +239,7 @@ void take_evidence(Draft& draft, const Command& command) {
     begin(draft, evidence.from, std::move(why));
     if (later) end_if_forgotten(draft, *evidence.memory);
   }
-  if (evidence.memory != nullptr) remember_life(record, evidence.memory->epoch);
+  if (evidence.memory != nullptr) remember_ended(record, evidence.memory->epoch);
   const auto saw = [&](Token token) {
     if (token >= kTokenMax) return;
     record.resync->seen = std::max(record.resync->seen, token);
@@ -249,12 +254,12 @@ void take_evidence(Draft& draft, const Command& command) {
   }
   if (evidence.snapshot == nullptr) return;
   saw(evidence.snapshot->token);
-  // Its outcome stands in the target: then it had gone further than GATHERING, whatever this record says.
+  // Its outcome is in the target, so it had left GATHERING, whatever this record says.
   const auto& outcome = evidence.snapshot->last_outcome;
   Round* round = outcome ? draft.find(outcome->round) : nullptr;
   if (round != nullptr && round->state == State::kGathering && draft.holder() == nullptr) {
     round->last_run = Run{{}, {}, outcome->token, true, true};
-    draft.recover(*round, "its outcome stands in the target");
+    draft.recover(*round, "its outcome was found in the database");
   }
 }
 
@@ -292,11 +297,9 @@ Memory memory_of(const Record& record) {
   return memory;
 }
 
-void look_at_row(Draft& draft, Token row, Token known, const PartyName& party) {
-  if (draft.record.resync || !claimed_in_a_lost_life(row, known) || PLANTED(resync_row_unread)) return;
-  begin(
-      draft, party.value,
-      "the target holds token " + std::to_string(row.value) + ", and the store knew of " + std::to_string(known.value));
+void check_fence_row(Draft& draft, Token row, Token known, const PartyName& party) {
+  if (draft.record.resync || !claimed_in_lost_epoch(row, known) || PLANTED(resync_row_unread)) return;
+  begin(draft, party.value, behind_database(row, known));
   draft.record.resync->seen = row;
 }
 
@@ -312,8 +315,7 @@ void end_resync(Draft& draft) {
   if (held == nullptr || held->state != State::kRecovering) return;
   if (!held->last_run || held->last_run->fenced || held->last_run->ended) return;
   Outcome outcome;
-  outcome.message =
-      std::string("the store lost what became of this round, and no fence guards its run") + kResolveAdvice;
+  outcome.message = std::string("the store lost this round's outcome, and its run was unfenced") + kResolveAdvice;
   outcome.applier = held->last_run->party;
   outcome.token = held->last_run->token;
   draft.conclude(*held, State::kIndeterminate, std::move(outcome));

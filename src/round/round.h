@@ -1,8 +1,8 @@
-// round.h - the record: everything the coordinator knows of one target, as plain values.
+// round.h - the record: all state of one target, as plain values.
 //
-// One record is one key of the store and one compare-and-swap, so that what holds across rounds holds by construction.
-// It changes only in step() (step.h), and a Round's state only through move() (transitions.h). Instants are the store's
-// (base/time.h). Nothing here does I/O, reads a clock or draws a random number.
+// A record is one key in the store and one compare-and-swap, so rules that span rounds need no further locking. It
+// changes only in step() (step.h), and a Round's state only through move() (transitions.h). Instants are in the store's
+// time (base/time.h). Nothing here does I/O, reads a clock or draws a random number.
 #pragma once
 
 #include <algorithm>
@@ -38,18 +38,19 @@ enum class State : std::uint8_t {
   kSuperseded,
 };
 
-// Final: never changes again. INDETERMINATE is not final: it is "not known".
+// A final state never changes. INDETERMINATE is not final: it means that the outcome is unknown.
 constexpr bool is_final(State s) {
   return s == State::kSucceeded || s == State::kFailed || s == State::kExpired || s == State::kDissolved ||
          s == State::kSuperseded;
 }
-// The one round of its target that may touch it, or about which nobody may act until it is resolved.
+// At most one round of a target is in these states. It may change the database, or blocks the target until it is
+// resolved.
 constexpr bool holds_target(State s) {
   return s == State::kElected || s == State::kApplying || s == State::kRecovering || s == State::kIndeterminate;
 }
 std::string_view to_string(State state);
 
-// How many, or exactly who. A roster implies its size; `parties` is then that size.
+// A number of parties, or a roster. With a roster, `parties` is its size.
 struct Quorum {
   std::uint32_t parties = 0;
   std::set<PartyName> roster;
@@ -57,7 +58,7 @@ struct Quorum {
   friend bool operator==(const Quorum&, const Quorum&) = default;
 };
 
-// What the target database says it is (protocol: "A target is one application in one database").
+// The identity of the target database (PROTOCOL.md, "Database identity").
 struct Binding {
   std::string minted_id;
   std::string system_id;
@@ -67,7 +68,7 @@ struct Binding {
   friend bool operator==(const Binding&, const Binding&) = default;
 };
 
-// An outcome as somebody read it in the target.
+// An outcome that a client read in the target.
 struct TargetOutcome {
   RoundId round;
   Token token;
@@ -87,54 +88,54 @@ struct Member {
   ReleaseName release;
   bool may_apply = true;
   bool fail_on_divergence = false;
-  std::size_t has_from = 0;  // it holds the round's steps from this index on: 0 is the whole plan
-  std::uint64_t order = 0;   // rises with each joining of this target: of a party's live incarnations the newest counts
-  Token seen_token;          // the target's own token, as its join saw it
+  std::size_t has_from = 0;  // it has the round's steps from this index on; 0 is the whole plan
+  std::uint64_t order = 0;   // increases with each join; a party's newest live incarnation counts
+  Token seen_token;          // the fence row's token, as its join read it
   Instant joined_at;
   Duration lease_ttl{0};
   Instant lease_until;
-  bool graced = false;     // its present lease was already extended after a restart
-  Instant deadline;        // when it stops waiting by itself
+  bool graced = false;     // the current lease was already extended after a restart
+  Instant deadline;        // when it times out
   Instant declined_until;  // not elected before
   Standing standing = Standing::kLive;
-  Instant vote_until;       // its party's vote stands until then, whether its process waits or not; 0: it did not vote
-  Instant voted_since;      // without a break, for this plan and release
-  bool absent = false;      // no process waits: only the vote stands. It has no lease, and is never elected
-  std::string reason;       // of an approval
-  Duration hold{0};         // how long the gate stays shut after the last instance of another release has ended
-  bool unattended = false;  // no operator reads its warnings, so a gate that cannot see the old release must hold
+  Instant vote_until;           // the vote is valid until then, with or without a process; 0: no vote
+  Instant voted_since;          // without a break, for this plan and release
+  bool absent = false;          // a vote without a process: it has no lease and is never elected
+  std::string reason;           // of an approval
+  Duration hold{0};             // how long the gate stays closed after the last old instance has ended
+  bool unattended = false;      // no operator reads its warnings, so a gate that cannot see the old release must hold
   bool accepts_prefix = false;  // when its round is superseded by a prefix of the plan, it joins again with that prefix
 
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// A process waits, whose lease runs.
+// Whether the member is a waiting process with a live lease.
 inline bool is_present(const Member& member) { return member.standing == Standing::kLive && !member.absent; }
 
-// The right to run, or to settle: of one incarnation, under one token.
+// The right of one incarnation to run or settle a round, under one token.
 struct Grant {
   IncarnationId incarnation;
   PartyName party;
   Token token;
-  bool settle = false;   // elected only to find out: applies nothing
+  bool settle = false;   // elected only to determine the outcome; applies nothing
   bool claimed = false;  // its claim in the target is complete: the round is APPLYING
   bool fenced = false;   // meaningful once claimed
   Duration lease_ttl{0};
   Instant lease_until;
   bool graced = false;
   std::size_t from_step = 0;
-  bool unsure = false;  // given before a daemon started that cannot know whether its store is an old copy
+  bool unsure = false;  // predates a restart, after which the store may be an old copy
 
   friend bool operator==(const Grant&, const Grant&) = default;
 };
 
-// The last run that reached APPLYING: what an heir must judge.
+// The last run that reached APPLYING. The next applier must determine its result.
 struct Run {
   IncarnationId incarnation;
   PartyName party;
   Token token;
   bool fenced = false;
-  bool ended = false;  // its session is confirmed to have ended: nothing of it can still happen
+  bool ended = false;  // its session is confirmed to have ended, so it can have no further effect
 
   friend bool operator==(const Run&, const Run&) = default;
 };
@@ -171,7 +172,8 @@ struct Sever {
   friend bool operator==(const Sever&, const Sever&) = default;
 };
 
-// What everybody is told. Stored in the move to a final state (or to INDETERMINATE, where it says what is not known).
+// The result that all parties receive. It is stored on the move to SUCCEEDED or FAILED, or to INDETERMINATE, where it
+// describes what is unknown.
 struct Outcome {
   std::string message;
   StepId failed_step;
@@ -179,9 +181,9 @@ struct Outcome {
   std::uint32_t steps_done = 0;
   PartyName applier;
   Token token;             // of the claim or run that found it; 0: none was granted
-  bool in_target = false;  // it stands in the target's own outcome table
+  bool in_target = false;  // it is recorded in the target's outcome table
   Instant at;
-  Revision revision;  // of the event that announced it: what an acknowledgement names
+  Revision revision;  // of the event that announced it; an acknowledgement names this
 
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };
@@ -204,7 +206,7 @@ struct Round {
   Quorum asked;      // by the first to join; parties 0: it relied on the pin
   Quorum effective;  // frozen when the round opened: after pin and excuses
   std::vector<Member> members;
-  std::optional<IncarnationId> completed_by;  // whose join completed the quorum last
+  std::optional<IncarnationId> completed_by;  // the member whose join last completed the quorum
   std::optional<Grant> grant;                 // ELECTED, APPLYING
   std::optional<Run> last_run;  // set by the first move to APPLYING: from then on the round is in recovery
   std::optional<std::size_t> remaining_from;  // in recovery: the first step that a claim found missing
@@ -212,8 +214,8 @@ struct Round {
   std::optional<Sever> sever;
   std::optional<Resolution> resolution;
   std::optional<Outcome> outcome;
-  std::set<PartyName> acknowledged;  // parties that know of its FAILED
-  std::set<RoundId> diverged;        // gathering rounds it is at odds with
+  std::set<PartyName> acknowledged;  // parties that have acknowledged its failure
+  std::set<RoundId> diverged;        // gathering rounds from which it has diverged
   Instant opened_at;
   std::optional<Instant> elected_at;
   Instant ended_at;  // meaningful in a final state
@@ -251,7 +253,7 @@ struct Pin {
   friend bool operator==(const Pin&, const Pin&) = default;
 };
 
-// What a request came to. kRefused changed nothing and is not kept: its retry is judged anew.
+// The result of a request. kRefused changes nothing and is not stored, so a retry is evaluated again.
 enum class Verdict : std::uint8_t {
   kWait,
   kNothingPending,
@@ -266,7 +268,7 @@ enum class Verdict : std::uint8_t {
   kRefused,
 };
 
-// The answer to the last request of an incarnation, kept so that a retry of it is answered alike.
+// The answer to an incarnation's last request, kept so that a retry gets the same one.
 struct Answered {
   std::uint64_t sequence = 0;
   std::string digest;  // of the command's body
@@ -322,17 +324,17 @@ struct Rejection {
   friend bool operator==(const Rejection&, const Rejection&) = default;
 };
 
-// What the release gate judges by (gate.h), and what operators say about it.
+// The inputs of the release gate (gate.h), and the operators' settings for it.
 struct ReleaseGate {
   GateMode mode = GateMode::kEnforce;
   std::string actor;  // of the mode
   std::string reason;
   Presences presences;
-  std::set<PartyName> reporters;        // of which an instance ever reported
-  std::map<PartyName, Excuse> exempt;   // that need not
+  std::set<PartyName> reporters;        // parties from which an instance has ever reported
+  std::map<PartyName, Excuse> exempt;   // parties that need not report
   std::map<ReleaseName, Instant> gone;  // when an instance of a release last ended. "": of an unknown release
-  Instant unsure_until;  // the record began anew below a target with a past: who runs is still being heard
-  std::optional<Instant> next_silence;  // no lease of an instance that is not silent ends earlier
+  Instant unsure_until;                 // the record is new but the target is not: instances are still reporting in
+  std::optional<Instant> next_silence;  // no live instance's lease expires before this
   std::optional<Override> opened;
   std::optional<Waiver> unreported;          // old code without a sidecar is confirmed to have stopped
   std::optional<Waiver> paused;              // has no steps: it holds all of them
@@ -345,47 +347,47 @@ struct ReleaseGate {
   friend bool operator==(const ReleaseGate&, const ReleaseGate&) = default;
 };
 
-// The newest migrations that stand in the target, as its parties saw it last: what `syzygy wait` asks for.
+// The newest applied migrations, as the parties last saw them. `syzygy wait` reads this.
 struct KnownHistory {
   std::vector<StepId> steps;  // newest last, at most kKnownStepsMax
-  bool all = false;           // nothing else stands there
-  Token token;                // of the target, when that was so
+  bool all = false;           // no other migration is applied
+  Token token;                // the target's token at that time
 
   friend bool operator==(const KnownHistory&, const KnownHistory&) = default;
 };
 inline constexpr std::size_t kKnownStepsMax = 256;
 
-// What people call steps ("0042_add_email"), by id and content: two plans may hold different steps of one id.
+// Display names of steps ("0042_add_email"), by ID and content: two plans may have different steps with one ID.
 using StepNames = std::map<std::pair<StepId, std::string>, std::string>;
 inline constexpr std::size_t kStepNamesMax = 256;  // of one record; further steps are shown by their ids
 
-// The store went back in time, or began anew, below this target: until then only evidence is taken, nothing is granted.
+// The store was rolled back or reset. Until `until`, the record accepts evidence but grants nothing.
 struct Resync {
   Instant since;
   Instant until;
   std::string why;
-  Token seen;  // the highest that anybody brought since
+  Token seen;  // the highest token presented since then
 
   friend bool operator==(const Resync&, const Resync&) = default;
 };
 
 struct Record {
   TargetName target;
-  std::string epoch;  // of this life of the record: the store's when it began, another after each regression
-  std::vector<std::string> former;  // lives that were resynchronised, and databases whose place another took
+  std::string epoch;                // initially the store's; a new one after each rollback
+  std::vector<std::string> former;  // epochs that were resynchronised, and databases that were replaced
   std::optional<Resync> resync;
   Revision revision;        // of the newest event
   Token token;              // the highest granted, or seen in the target
-  Generation generation;    // of the newest round: one counter for the target, so that no two rounds ever share one
-  std::uint64_t order = 0;  // of the newest joining
+  Generation generation;    // of the newest round; one counter per target, so rounds never share one
+  std::uint64_t order = 0;  // of the newest join
   Instant now;              // the newest instant a step has seen: time never runs backwards in a record
   std::optional<Binding> binding;
   std::optional<Pin> pin;
   std::map<PartyName, Excuse> excuses;
   std::map<PartyName, Visit> visits;
-  std::vector<Round> rounds;   // live and lingering, in the order of their opening
-  std::optional<Round> past;   // of those that have retired the one that says most, for people (past.h)
-  std::vector<Member> guests;  // with nothing pending, kept because a round in RECOVERING needs somebody to look
+  std::vector<Round> rounds;                     // live and lingering, in the order of their opening
+  std::optional<Round> past;                     // the most informative retired round, for display (past.h)
+  std::vector<Member> guests;                    // joiners with nothing pending, kept to settle a RECOVERING round
   std::map<PlanStage, PlanHash> opaque_applied;  // the last opaque plan that succeeded, per stage; does not expire
   std::map<IncarnationId, Answered> answered;
   ReleaseGate gate;
@@ -399,7 +401,7 @@ struct Record {
   friend bool operator==(const Record&, const Record&) = default;
 };
 
-// Numbers that a deployment may set; the defaults are those of PROTOCOL.md. Tests scale them.
+// Configurable values, with the defaults of PROTOCOL.md. Tests scale them.
 struct Settings {
   Duration lease{15'000};
   Duration lease_max{300'000};
@@ -410,9 +412,9 @@ struct Settings {
   Duration wait_default{1'800'000};
   Duration vote_default{604'800'000};  // 7 days
   Duration presence_lease{90'000};
-  // How long whoever was granted something in a lost life of the record may still act on it.
+  // How long a grant from a lost epoch may still be in use.
   [[nodiscard]] Duration resync() const { return std::max(lease_max, lease_unfenced) + lock_delay_unfenced; }
-  // Until then nothing is granted: another server answers for the store, and what it lacks is still being found out.
+  // Nothing is granted until then: the store's server has changed, and it may have lost writes.
   Instant quiet_until{};
   std::size_t parties_max = 1'000;
   std::size_t members_max = 4'000;  // of one round, replaced and departed incarnations included
@@ -420,8 +422,8 @@ struct Settings {
   std::size_t lingering_max = 64;     // finished rounds kept at once: the oldest retire first
   std::size_t requests_max = 10'000;  // processes whose last request is remembered
   std::size_t presences_max = 20'000;
-  // Of one record, as weight() (view.h) bounds it: below what a store takes. Beyond half of it finished rounds retire
-  // early, beyond it joins are refused.
+  // The limit for weight() (view.h), below the stores' limit for one value. Above half of it finished rounds retire
+  // early; above it joins are refused.
   std::size_t record_bytes_max = 15 << 20;
 };
 

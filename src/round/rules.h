@@ -1,7 +1,6 @@
-// rules.h - one function per command. Each changes the draft and says what the asker is told.
+// rules.h - one function per command. Each changes the draft and returns the reply.
 //
-// Internal to src/round: step.cpp ends leases first, weeds out repeated requests, calls these in order, and elects
-// afterwards.
+// Internal to src/round. step.cpp expires leases, filters out repeated requests, calls these in order, and then elects.
 #pragma once
 
 #include <span>
@@ -23,24 +22,24 @@ Reply on_resolve_begin(Draft& draft, const ResolveBegin& begin);     // operator
 Reply on_resolve_finish(Draft& draft, const ResolveFinish& finish);  // operator.cpp
 Reply on_set_target(Draft& draft, const SetTarget& set);             // operator.cpp
 Reply on_vote(Draft& draft, const Vote& vote);                       // voting.cpp
-Reply on_attend(Draft& draft, const Attend& attend);                 // attending.cpp
-Reply on_rejected(Draft& draft, const RejectedReport& report);       // attending.cpp
+Reply on_attend(Draft& draft, const Attend& attend);                 // presence.cpp
+Reply on_rejected(Draft& draft, const RejectedReport& report);       // presence.cpp
 Reply on_set_gate(Draft& draft, const SetGate& set);                 // gate_settings.cpp
 Reply on_register(Draft& draft, const RegisterRelease& command);     // learning.cpp
 void on_grace(Draft& draft, const Grace& grace);                     // leases.cpp
 
-// The vote of `member` is over. False: it had none. (voting.cpp)
+// Ends the member's vote. False if it had none. (voting.cpp)
 bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why);
-// Its process goes, and its vote stands from now on. False: it did not vote. (voting.cpp)
+// The member's process is gone, and its vote remains. False if it did not vote. (voting.cpp)
 bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& why);
-// A party has one vote: those that `now`, who votes in `in`, had cast before are over. Since when it votes for this
-// plan and release without a break. (voting.cpp)
+// Ends the earlier votes of the party of `now`, which is voting in round `in`. Returns the time since which the party
+// has voted for this plan and release without a break. (voting.cpp)
 Instant end_other_votes(Draft& draft, const Round& in, const Member& now);
 // Records the vote of a join that was answered with `reply`, and decides whether the voter stays to apply. (voting.cpp)
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply);
-// Rounds that came to nothing in this step leave the votes for their plans standing: the next generation opens with
-// them. (voting.cpp)
-void gather_again_for_votes(Draft& draft);
+// Opens the next generation with the votes of each round that failed, or whose quorum changed, in this step.
+// (voting.cpp)
+void reopen_with_votes(Draft& draft);
 
 // Replaces the party's ballot. False if the vote is the same as before. (ballots.cpp, as are the following)
 bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked);
@@ -70,29 +69,29 @@ std::optional<Reply> unknown_party(const Record& record, const PartyName& party,
 // Tells an operator that the next change creates the target; empty if it exists. (operator.cpp)
 std::string creation_notice(const Record& record);
 
-// The database that a joiner comes with is the target's, or becomes it; else why not. (binding.cpp)
+// Checks that the joiner's database is the target's, or binds the target to it. Otherwise returns the refusal.
+// (binding.cpp)
 std::optional<Reply> check_binding(Draft& draft, const Join& join);
-// Says that the target is that database from now on. What was told of another one says nothing about it. (binding.cpp)
+// Binds the target to the database, and discards what was known of a previous one. (binding.cpp)
 void bind(Draft& draft, const Binding& binding, Event said);
 
-// What a command brings beside its request: a memory, and what a join saw in the target. Before anything is judged: it
-// may show that this record is of an older life. (resync.cpp)
+// Takes a command's memory and snapshot as evidence. It must run before any decision, because it may reveal that the
+// record is outdated. (resync.cpp)
 void take_evidence(Draft& draft, const Command& command);
-// A claim or a guard of `party` found `row` in the target, while `known` was the highest token that was granted here.
-// (resync.cpp)
-void look_at_row(Draft& draft, Token row, Token known, const PartyName& party);
-// Of a round whose present record may be an old one: what else it may have come to is taken for a run, which is to be
-// judged by the target, or by nobody. (resync.cpp)
+// A claim or guard of `party` found token `row` in the target, while `known` was the highest granted. Starts a
+// resynchronisation if that reveals a rollback. (resync.cpp)
+void check_fence_row(Draft& draft, Token row, Token known, const PartyName& party);
+// The record may be an old copy, so assumes that the round has run. Only the target can tell the result. (resync.cpp)
 void assume_run(Draft& draft, Round& round);
-// That life, of the record or of its database, is over: whoever comes from it later tells nothing new. (resync.cpp)
-void remember_life(Record& record, const std::string& life);
-// The resynchronisation, if its time is over. (resync.cpp)
+// Records that an epoch or a database has ended, so that a late client from it triggers nothing. (resync.cpp)
+void remember_ended(Record& record, const std::string& life);
+// Ends the resynchronisation if its time is up. (resync.cpp)
 void end_resync(Draft& draft);
 
-// Ends what time has ended: leases, deadlines, excuses, grants, unconfirmed severs, empty gatherings, lingering.
-// (leases.cpp)
-void end_what_is_over(Draft& draft);
-// Marks instances as silent, expires them, and ends rejections. (attending.cpp, as are the next two)
+// Ends everything that has expired: leases, deadlines, excuses, grants, unconfirmed severs, empty gathering rounds and
+// lingering rounds. (leases.cpp)
+void expire_due(Draft& draft);
+// Marks instances as silent, expires them, and ends rejections. (presence.cpp, as are the next two)
 void end_presences(Draft& draft);
 // The instances are known to have ended.
 void remove_instances(Draft& draft, std::span<const std::string> instances);
@@ -101,16 +100,16 @@ std::optional<Instant> next_expiry(const ReleaseGate& gate);
 void end_gate_settings(Draft& draft);
 // Updates Round::hold_until, and notes each hold that has ended. (leases.cpp)
 void track_holds(Draft& draft);
-// Rounds at odds with each other are marked, and unmarked. (joining.cpp)
+// Updates Round::diverged. (joining.cpp)
 void compare_gatherings(Draft& draft);
-// The next instant at which end_what_is_over() or elect() has something to do. (leases.cpp)
+// The next instant at which expire_due() or elect() has something to do. (leases.cpp)
 std::optional<Instant> next_wake(const Record& record, const Settings& settings);
 
-// N or the roster as it binds a round whose first joiner asked for `asked`: the pin wins, each excuse lowers it, never
-// below 1. parties 0: neither is given. (joining.cpp)
+// The quorum of a round whose first joiner asked for `asked`. A pin overrides it, and each excuse lowers it, but never
+// below 1. `parties` is 0 if there is neither a pin nor a request. (joining.cpp)
 Quorum effective_quorum(const Record& record, const Quorum& asked);
-// Gathering rounds whose effective quorum is not what it was when they opened are superseded. (joining.cpp)
-void supersede_requorumed(Draft& draft, const std::string& why);
+// Supersedes the gathering rounds whose effective quorum has changed since they opened. (joining.cpp)
+void supersede_on_quorum_change(Draft& draft, const std::string& why);
 
 // How long after the end of a grant's lease its run may still be stopping.
 Duration lock_delay(const Round& round, const Settings& settings);

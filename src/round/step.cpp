@@ -25,8 +25,7 @@ const RequestId* request_of(const Command& command) {
       command);
 }
 
-// The same body has the same digest, whatever fresh id the daemon put into this attempt of it, and whatever the client
-// remembers by now.
+// The digest ignores the fresh ID that the daemon adds to each attempt, and the client's memory.
 std::string digest_of(const Command& command) {
   if (const Join* join = std::get_if<Join>(&command)) {
     Join plain = *join;
@@ -47,7 +46,7 @@ std::string digest_of(const Command& command) {
   return sha256_hex(encode(command)).substr(0, 32);
 }
 
-// The lease of the incarnation as it is stored: what a retried join is told.
+// The incarnation's stored lease, for the reply to a retried join.
 std::optional<Instant> lease_of(const Record& record, const IncarnationId& incarnation) {
   for (const Round& round : record.rounds) {
     if (is_final(round.state)) continue;
@@ -71,7 +70,7 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
       return std::nullopt;
     }
     return refused(ErrorCode::kResourceExhausted, "REQUESTS_LIMIT",
-                   "target " + draft.record.target.value + " remembers the requests of " +
+                   "target " + draft.record.target.value + " is tracking the requests of " +
                        std::to_string(draft.settings.requests_max) + " processes, which is the limit; try again later");
   }
   const Answered& last = before->second;
@@ -79,13 +78,15 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
   if (request.sequence < last.sequence && PLANTED(old_executed)) return std::nullopt;
   if (request.sequence < last.sequence) {
     return refused(ErrorCode::kFailedPrecondition, "REQUEST_OLD",
-                   "request " + std::to_string(request.sequence) + " of this process comes after its request " +
-                       std::to_string(last.sequence) + " was executed; it is not executed any more",
+                   "request " + std::to_string(request.sequence) +
+                       " of this process was ignored, because its later request " + std::to_string(last.sequence) +
+                       " was already executed",
                    {{"executed", std::to_string(last.sequence)}});
   }
   if (digest != last.digest && !PLANTED(altered_accepted)) {
     return refused(ErrorCode::kFailedPrecondition, "REQUEST_REUSED",
-                   "request " + std::to_string(request.sequence) + " of this process was executed with another body");
+                   "request " + std::to_string(request.sequence) +
+                       " of this process was already executed with a different body; use a new sequence number");
   }
   Reply reply;
   reply.verdict = last.verdict;
@@ -116,14 +117,14 @@ Reply execute(Draft& draft, const Command& command) {
         if constexpr (std::is_same_v<C, SetGate>) return on_set_gate(draft, c);
         if constexpr (std::is_same_v<C, RegisterRelease>) return on_register(draft, c);
         if constexpr (std::is_same_v<C, RejectedReport>) return on_rejected(draft, c);
-        return Reply{};  // Tick, Grace, Remind: looked at before
+        return Reply{};  // Tick, Grace and Remind were handled earlier
       },
       command);
 }
 
 void remember(Draft& draft, const Command& command, const RequestId& request, std::string digest, const Reply& reply) {
   Answered& answered = draft.record.answered[request.incarnation];
-  const Instant kept_anyway = answered.keep_until;  // by its join: until its deadline, plus what a round lingers
+  const Instant kept_anyway = answered.keep_until;  // set by its join: the deadline plus the linger time
   answered = Answered{request.sequence, std::move(digest), reply.verdict, reply.round,
                       reply.from_step,  reply.token,       reply.notice,  {}};
   Instant until = draft.now;
@@ -139,12 +140,12 @@ Reply answer(Draft& draft, const Command& command) {
   std::string digest = digest_of(command);
   if (auto again = repeated(draft, *request, digest)) return *again;
   Reply reply = execute(draft, command);
-  // A refusal changed nothing, so its retry is judged anew.
+  // A refusal changed nothing, so its retry is evaluated again.
   if (reply.verdict != Verdict::kRefused) remember(draft, command, *request, std::move(digest), reply);
   return reply;
 }
 
-// `b` is lent, not copied: records are large.
+// Modifies and restores `b`, because records are too large to copy.
 bool same_but_for_time(const Record& a, Record& b) {
   const Instant now = std::exchange(b.now, a.now);
   const bool same = a == b;
@@ -163,22 +164,22 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   Draft draft(changing, changing.now, settings);
   decision.replies.resize(commands.size());
 
-  // Evidence and grace before anything is judged; then what time has ended; then reports, which may tell how a lost run
-  // ended; then the rest.
+  // The order: evidence and grace, then expiry, then reports, which may tell how a lost run ended, then the other
+  // commands.
   for (const Command& command : commands) take_evidence(draft, command);
   for (const Command& command : commands) {
     if (const Grace* grace = std::get_if<Grace>(&command)) on_grace(draft, *grace);
   }
-  end_what_is_over(draft);
+  expire_due(draft);
   for (const bool reports : {!PLANTED(reports_last), PLANTED(reports_last)}) {
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Report>(commands[i]) == reports) decision.replies[i] = answer(draft, commands[i]);
     }
   }
-  end_what_is_over(draft);  // a round that everybody left
+  expire_due(draft);  // expires a round that all members left
   const bool ticks = std::ranges::any_of(commands, [](const Command& c) { return std::holds_alternative<Tick>(c); });
   if (ticks || !PLANTED(elects_later)) elect(draft);
-  gather_again_for_votes(draft);
+  reopen_with_votes(draft);
   compare_gatherings(draft);
   track_holds(draft);
 

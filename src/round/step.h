@@ -1,9 +1,8 @@
-// step.h - decides. Given what is known of a target, what is asked and what time it is: what is known now, and what
-// must follow.
+// step.h - the state machine: from a record, commands and the time, computes the next record and its effects.
 //
-// Pure: the same arguments give the same answer. Within one batch step() ends leases, applies the commands (reports
-// first), then elects once. Effects may be released only after the returned record is durable. Invariants are checked
-// on the way out, in every build: a violation is a value (`broken`), and then nothing of the decision may be committed.
+// Pure. Within one batch, step() expires leases, applies the commands (reports first), then elects once. Effects may be
+// released only after the returned record is durable. Invariants are checked before returning, in every build. A
+// violation is reported in `broken`, and then nothing of the decision may be committed.
 #pragma once
 
 #include <optional>
@@ -23,7 +22,7 @@ struct Decision {
   std::vector<Event> events;       // their revisions follow the old record's without a gap
   std::optional<Instant> wake_at;  // the next instant at which a Tick changes something
   bool changed = false;            // the record differs from the one given: it must be committed before any reply
-  std::string broken;              // not empty: the invariant that failed, in words
+  std::string broken;              // the invariant that failed; empty if all hold
 };
 
 Decision step(Record record, std::span<const Command> commands, Instant now, const Settings& settings);

@@ -53,7 +53,7 @@ MemberStanding standing_of(const Record& record, const Round& r, const Member& m
   if (member.standing == Standing::kLeft) return MemberStanding::kLeft;
   if (member.standing == Standing::kLapsed) return MemberStanding::kLapsed;
   if (counting_member(r, member.party) != &member) return MemberStanding::kReplaced;
-  // An excuse of today says nothing of a round that is over.
+  // A current excuse does not apply to a finished round.
   if (record.excuses.contains(member.party) && !is_final(r.state)) return MemberStanding::kExcused;
   if (!r.effective.roster.empty() && !r.effective.roster.contains(member.party)) return MemberStanding::kSurplus;
   return MemberStanding::kCounted;
@@ -91,19 +91,19 @@ std::vector<PartyName> missing(const Record& record, const Round& r) {
 
 bool quorum_complete(const Record& record, const Round& r) {
   if (may_borrow(record, r)) return Support(record, r).steps_with_quorum() == r.plan.steps.size();
-  // The roster's members are distinct, so that all of it is there exactly when as many count as it has.
-  // The cheap comparison first: a large round is asked this with every join.
+  // The whole roster is present exactly when the count equals its size. The cheap comparison comes first, because this
+  // runs for every join of a large round.
   return r.effective.parties > 0 && r.members.size() >= r.effective.parties &&
          counted(record, r).size() + (PLANTED(quorum_off_by_one) ? 1 : 0) >= r.effective.parties;
 }
 
 std::string waits_for(const Record& record, const Round& r, Instant now) {
   if (record.resync && !is_final(r.state) && r.state != State::kIndeterminate) {
-    return "the target resynchronises: " + record.resync->why;
+    return "the target is resynchronising: " + record.resync->why;
   }
   if (r.state == State::kRecovering) {
-    return r.sever ? "it was severed; its end is not confirmed yet"
-                   : "the applier was lost; somebody able to look is awaited";
+    return r.sever ? "the round was aborted, and its run is not yet confirmed to have stopped"
+                   : "the applier was lost; waiting for a party that can check the database";
   }
   if (r.state != State::kGathering || voted_steps(record, r) == 0) return {};
   if (const Round* holding = holder(record)) {
@@ -117,7 +117,8 @@ std::string waits_for(const Record& record, const Round& r, Instant now) {
     return view.shut ? "the release gate is closed: " + why_not_clear(view) : "";
   }
   const bool waits = std::ranges::any_of(r.members, [](const Member& member) { return is_present(member); });
-  return waits ? "nobody who is here may apply" : "all have voted, and nobody waits: the next caller applies";
+  return waits ? "no waiting party may apply"
+               : "all parties have voted, but no process is waiting; the next migrate run applies";
 }
 
 bool lost_an_applier(const Event& event) {
@@ -127,42 +128,43 @@ bool lost_an_applier(const Event& event) {
 
 std::string lost_applier(const Round& round) {
   const PartyName& party = round.last_run->party;
-  return party.empty() ? "an applier that is not known any more" : "the applier " + party.value;
+  return party.empty() ? "an unknown applier" : "the applier " + party.value;
 }
 
 std::string first_difference(const Plan& a, const Plan& b) {
   if (a.stage != b.stage) {
-    return "stage " + std::string(to_string(a.stage)) + " against " + std::string(to_string(b.stage));
+    return "stage " + std::string(to_string(a.stage)) + " versus " + std::string(to_string(b.stage));
   }
   if (a.opaque != b.opaque) return "one of the plans is opaque";
-  if (a.on_applier_lost != b.on_applier_lost) return "what becomes of the plan when its applier is lost";
+  if (a.on_applier_lost != b.on_applier_lost) return "their --on-applier-lost policies differ";
   const std::size_t common = std::min(a.steps.size(), b.steps.size());
   for (std::size_t i = 0; i < common; ++i) {
     const Step& x = a.steps[i];
     const Step& y = b.steps[i];
     if (x == y) continue;
-    if (x.id != y.id) return "step " + std::to_string(i + 1) + ": " + x.id.value + " against " + y.id.value;
+    if (x.id != y.id) return "step " + std::to_string(i + 1) + ": " + x.id.value + " versus " + y.id.value;
     if (x.content != y.content) {
-      // Half of it tells the file where something was filled into that (src/migration/source/placeholders.h).
+      // The first half of the checksum covers the file before placeholders are substituted
+      // (src/migration/source/placeholders.h).
       const std::size_t half = x.content.size() / 2;
       const bool same_file = half == 32 && x.content.substr(0, half) == y.content.substr(0, half);
-      return "step " + x.id.value + (same_file ? ": its placeholders have other values" : ": its text differs");
+      return "step " + x.id.value + (same_file ? ": its placeholder values differ" : ": its checksum differs");
     }
     return "step " + x.id.value + ": its direction, stage or transaction mode differs";
   }
-  if (a.steps.size() == b.steps.size()) return "no step";
+  if (a.steps.size() == b.steps.size()) return "no step differs";
   const Plan& longer = a.steps.size() > b.steps.size() ? a : b;
   return "step " + longer.steps[common].id.value + ": only one of the plans has it";
 }
 
 namespace {
-// Upper bounds of one of each, encoded: names of 200 bytes, texts of 4 kB.
+// Upper bounds of the encoded sizes, with names of 200 bytes and texts of 4 kB.
 constexpr std::size_t kStepBytes = 450;
 constexpr std::size_t kMemberBytes = 1'400;
 constexpr std::size_t kAnsweredBytes = 400;
 constexpr std::size_t kVisitBytes = 850;
 constexpr std::size_t kExcuseBytes = 4'600;
-constexpr std::size_t kRoundBytes = 20'000;  // outcome, sever, progress, whom it is at odds with
+constexpr std::size_t kRoundBytes = 20'000;  // outcome, sever, progress and diverged rounds
 constexpr std::size_t kPartyBytes = 210;     // of a roster, or one that acknowledged
 constexpr std::size_t kNumberPairBytes = 20;
 }  // namespace

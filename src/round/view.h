@@ -1,4 +1,4 @@
-// view.h - what people and clients are shown of a record: derived, never stored.
+// view.h - values derived from a record for display and for clients. Pure; never stored.
 #pragma once
 
 #include <string>
@@ -12,39 +12,40 @@ namespace syzygy::round {
 
 enum class MemberStanding : std::uint8_t { kCounted, kReplaced, kSurplus, kExcused, kLapsed, kLeft };
 
-// How `member` of `r` stands now. Pure; the same rule that election counts by.
+// The member's status in `r`, by the same rule that the election counts with.
 MemberStanding standing_of(const Record& record, const Round& r, const Member& member);
 
-// The distinct parties that count towards the quorum of `r` now, in the order of their joining.
+// The distinct parties that count towards the quorum of `r`, in the order in which they joined.
 std::vector<PartyName> counted(const Record& record, const Round& r);
 
-// Of the roster, those that do not count now.
+// The parties on the roster that do not count.
 std::vector<PartyName> missing(const Record& record, const Round& r);
 
 bool quorum_complete(const Record& record, const Round& r);
 
-// Why a complete round does not go on, in words; empty if it lacks its quorum or goes on.
+// What a round that has its quorum is waiting for; empty if it lacks the quorum or is not waiting.
 std::string waits_for(const Record& record, const Round& r, Instant now);
 
-// The first step (or the stage) where two plans differ, in words.
+// Describes the first step, or the stage, in which two plans differ.
 std::string first_difference(const Plan& a, const Plan& b);
 
-// At most how many bytes the record takes in the store, from counts alone: what a join is held against
-// (Settings::record_bytes_max). Names and texts are taken at the lengths that api/ allows.
+// An upper bound of the record's encoded size, computed from counts, with names and texts at the longest that api/
+// allows. Joins are checked with it against Settings::record_bytes_max.
 std::size_t weight(const Record& record);
-std::size_t weight_of_joining(const Plan* opens);  // what a join may add, where it opens a round, with its plan
+std::size_t weight_of_joining(const Plan* opens);  // what a join may add; `opens`: the plan of a new round
 
 // The round that holds the target, or nullptr.
 const Round* holder(const Record& record);
 
-// Whether it says that an applier fell silent, and its round has to be recovered.
+// Whether the event reports that an applier's lease expired, so that its round must be recovered.
 bool lost_an_applier(const Event& event);
-inline constexpr std::string_view kLeaseOfApplierOver = "the lease of the applier ";  // how that event's text begins
+inline constexpr std::string_view kLeaseOfApplierOver =
+    "the lease of the applier ";  // a prefix of that event's stored text
 
 // Ends the outcome's message wherever the daemon itself declares a round INDETERMINATE. Stored records contain it.
 inline constexpr char kResolveAdvice[] = "; look at the database, then: syzygy resolve";
 
-// Of a round with a last run: "the applier eu-west", where it is known who that was.
+// "the applier eu-west", or "an unknown applier". REQUIRES: the round has a last run.
 std::string lost_applier(const Round& round);
 
 }  // namespace syzygy::round

@@ -1,4 +1,4 @@
-// Votes: a party's word that stands without its process.
+// Votes as members of a round, which remain after their process has exited. ballots.cpp has their other effect.
 #include <algorithm>
 #include <utility>
 
@@ -12,16 +12,16 @@
 namespace syzygy::round {
 namespace {
 
-// A UUID that follows from the round's.
+// A UUID derived from the ended round's.
 RoundId next_id(const Round& ended) {
   std::string id = sha256_hex(ended.id.value + "\n" + std::to_string(ended.generation.value)).substr(0, 32);
-  id[12] = '8';  // version 8: of one's own making
+  id[12] = '8';  // version 8: custom
   id[16] = '8';
   for (const std::size_t at : {20, 16, 12, 8}) id.insert(at, 1, '-');
   return RoundId{std::move(id)};
 }
 
-// Whether votes for the plan of a round that ended in this very step are still good.
+// Whether the votes for a round that ended in this step remain valid.
 bool plan_is_still_wanted(const Record& record, const Round& ended) {
   const bool failed = ended.state == State::kFailed && !ended.sever;
   const bool regathers = ended.state == State::kSuperseded && effective_quorum(record, ended.asked) != ended.effective;
@@ -32,7 +32,7 @@ bool plan_is_still_wanted(const Record& record, const Round& ended) {
   });
 }
 
-// Nothing was ever applied of it: nobody has to hear of that before he may go on.
+// Nothing was applied, so no party needs to acknowledge the failure.
 void acknowledge_for_all(Draft& draft, Round& round) {
   for (const Member& member : round.members) {
     if (round.acknowledged.insert(member.party).second)
@@ -46,7 +46,7 @@ bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why
   if (member.vote_until == Instant{} || member.standing != Standing::kLive) return false;
   if (member.absent) member.deadline = member.vote_until;  // so it does not appear to have timed out
   member.vote_until = member.voted_since = Instant{};
-  if (!member.absent) return true;  // its process waits all the same
+  if (!member.absent) return true;  // its process keeps waiting
   member.absent = false;
   member.standing = Standing::kLeft;
   draft.note(EventKind::kPartyLeft, &round, member).text = why;
@@ -57,7 +57,7 @@ bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& w
   if (member.standing != Standing::kLive || member.vote_until <= draft.now || PLANTED(votes_die_with_process))
     return false;
   member.absent = true;
-  draft.note(EventKind::kVoteStands, &round, member).text = why + "; its vote stands";
+  draft.note(EventKind::kVoteStands, &round, member).text = why + "; its vote is kept";
   return true;
 }
 
@@ -97,9 +97,9 @@ bool still_supports(const Record& record, const PartyName& party, const Plan& pl
   });
 }
 
-Reply take_back(Draft& draft, const Vote& vote) {
+Reply withdraw_vote(Draft& draft, const Vote& vote) {
   Record& record = draft.record;
-  // All of it or nothing: what is refused has changed nothing.
+  // Checked first, because a refusal must change nothing.
   for (const Round& round : record.rounds) {
     if (is_final(round.state) || round.state == State::kGathering || PLANTED(withdrawn_too_late)) continue;
     const bool counted = std::ranges::any_of(round.members, [&](const Member& member) {
@@ -107,8 +107,9 @@ Reply take_back(Draft& draft, const Vote& vote) {
     });
     if (!counted) continue;
     return refused(ErrorCode::kFailedPrecondition, "VOTE_COUNTED",
-                   "round " + round.id.value + " is " + std::string(to_string(round.state)) +
-                       " with this vote already; to stop it: syzygy sever --target " + record.target.value);
+                   "the vote has already been counted: round " + round.id.value + " is " +
+                       std::string(to_string(round.state)) + "; to stop the round, run syzygy abort --target " +
+                       record.target.value + " --reason \"...\"");
   }
   Reply reply;
   for (Round& round : record.rounds) {
@@ -166,25 +167,26 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
 
 Reply on_vote(Draft& draft, const Vote& vote) {
   Record& record = draft.record;
-  if (vote.withdraw) return take_back(draft, vote);
+  if (vote.withdraw) return withdraw_vote(draft, vote);
   Round* chosen = nullptr;
   for (Round& round : record.rounds) {
     if (is_final(round.state) || !round.hash.value.starts_with(vote.plan.value)) continue;
     if (chosen != nullptr && chosen->hash != round.hash && !PLANTED(votes_for_any)) {
       return refused(ErrorCode::kInvalidArgument, "PLAN_AMBIGUOUS",
-                     "the hashes of several plans begin with " + vote.plan.value + "; give more digits of the one");
+                     "several plan hashes begin with " + vote.plan.value + "; give more digits");
     }
     chosen = &round;
   }
   if (chosen == nullptr) {
     return refused(ErrorCode::kNotFound, "PLAN_UNKNOWN",
-                   "nobody waits on target " + record.target.value + " with a plan whose hash begins with " +
-                       vote.plan.value + "; see syzygy status --target " + record.target.value);
+                   "target " + record.target.value + " has no waiting plan whose hash begins with " + vote.plan.value +
+                       "; see syzygy status --target " + record.target.value);
   }
   if (chosen->members.size() >= draft.settings.members_max ||
       weight(record) + weight_of_joining(nullptr) > draft.settings.record_bytes_max) {
     return refused(ErrorCode::kResourceExhausted, "PARTIES_LIMIT",
-                   "round " + chosen->id.value + " has as many processes as fit into it");
+                   "round " + chosen->id.value +
+                       " is full: it has reached the limit of processes, or the target's record its size limit");
   }
   std::erase_if(chosen->members, [&](const Member& m) { return m.incarnation == vote.request.incarnation; });
   Member member;
@@ -207,7 +209,7 @@ Reply on_vote(Draft& draft, const Vote& vote) {
   return reply;
 }
 
-void gather_again_for_votes(Draft& draft) {
+void reopen_with_votes(Draft& draft) {
   Record& record = draft.record;
   std::vector<RoundId> ended;
   for (const Event& event : draft.events) {
@@ -243,9 +245,9 @@ void gather_again_for_votes(Draft& draft) {
     Round& again = record.rounds.back();
     Event& event = draft.note(EventKind::kRoundOpened, &again);
     event.data = opened_data(again);
-    event.text = "again, for the votes that stand: quorum " + describe(effective);
+    event.text = "reopened with the remaining votes: quorum " + describe(effective);
     for (const Member& vote : votes) {
-      draft.note(EventKind::kPartyJoined, &again, vote).text = "its vote stands";
+      draft.note(EventKind::kPartyJoined, &again, vote).text = "its vote was carried over";
       again.members.push_back(vote);
     }
   }
