@@ -8,8 +8,8 @@
 namespace syzygy::api {
 namespace {
 
-// What an operator does in the name of a process is numbered from here on (client/cli/run/driver.h).
-constexpr std::uint64_t kOfAnOperator = std::uint64_t{1} << 40;
+// Requests that an operator sends on behalf of a process have sequence numbers from here on (client/cli/run/driver.h).
+constexpr std::uint64_t kOperatorSequenceMin = std::uint64_t{1} << 40;
 
 template <class C>
 constexpr bool kByOperator = requires(const C& command) {
@@ -26,7 +26,7 @@ struct CallOf {
   access::Call operator()(const round::ResolveFinish&) const { return access::Call::kResolve; }
   access::Call operator()(const round::SetTarget&) const { return access::Call::kSetTarget; }
   access::Call operator()(const round::Leave& leave) const {
-    return leave.request.sequence >= kOfAnOperator ? access::Call::kTakeOut : access::Call::kTakePart;
+    return leave.request.sequence >= kOperatorSequenceMin ? access::Call::kTakeOut : access::Call::kTakePart;
   }
   access::Call operator()(const round::SetGate&) const { return access::Call::kSetGate; }
   template <OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote,
@@ -35,7 +35,7 @@ struct CallOf {
   access::Call operator()(const C& /*command*/) const {
     return access::Call::kTakePart;
   }
-  // The engine's own, and whatever is new and was not judged yet.
+  // The engine's own commands, and any new command until it is classified.
   template <class C>
   access::Call operator()(const C& /*command*/) const {
     return access::Call::kOther;
@@ -70,20 +70,20 @@ struct DetailOf {
   std::string operator()(const round::SeverRound& c) const {
     return c.round.value.empty() ? "" : "round " + c.round.value;
   }
-  std::string operator()(const round::ResolveBegin& c) const { return "begins, round " + c.round.value; }
+  std::string operator()(const round::ResolveBegin& c) const { return "starts resolving round " + c.round.value; }
   std::string operator()(const round::ResolveFinish& c) const {
     const bool in_target = c.found.has_value();
     return "round " + c.round.value + " as " + std::string(round::to_string(in_target ? c.found->state : c.verdict)) +
-           (in_target ? ", which stands in the target" : "");
+           (in_target ? ", as recorded in the database" : "");
   }
   std::string operator()(const round::SetTarget& c) const {
     std::string text;
     if (c.change_pin) text = c.pin ? "pins " + roster_of(*c.pin) : "removes the pin";
     if (c.excuse) {
-      text += (text.empty() ? "" : ", ") + std::string(c.excuse_for.count() > 0 ? "excuses " : "excuses no longer ") +
+      text += (text.empty() ? "" : ", ") + std::string(c.excuse_for.count() > 0 ? "excuses " : "ends the excuse of ") +
               c.excuse->value;
     }
-    if (c.rebind) text += (text.empty() ? "" : ", ") + ("binds to the database " + c.rebind->database);
+    if (c.rebind) text += (text.empty() ? "" : ", ") + ("rebinds it to database " + c.rebind->database);
     if (c.archive) text += (text.empty() ? "" : ", ") + std::string(*c.archive ? "archives it" : "unarchives it");
     return text;
   }
@@ -109,7 +109,7 @@ struct DetailOf {
     if (c.confirm_unreported) add("confirms that old code without a sidecar has stopped");
     if (!c.forget.value.empty()) add("forgets the reports of " + c.forget.value);
     if (!c.exempt.value.empty()) {
-      add((c.exempt_for.count() > 0 ? "exempts " : "exempts no longer ") + c.exempt.value);
+      add((c.exempt_for.count() > 0 ? "exempts " : "ends the exemption of ") + c.exempt.value);
     }
     return text;
   }
@@ -119,7 +119,7 @@ struct DetailOf {
   }
 };
 
-// gRPC's "ipv4:127.0.0.1:50000" is an address as any other.
+// Removes the scheme from gRPC's "ipv4:127.0.0.1:50000".
 std::string plain_address(const std::string& address) {
   return address.starts_with("ipv4:") || address.starts_with("ipv6:") ? address.substr(5) : address;
 }
@@ -199,8 +199,8 @@ std::optional<access::AuditEntry> broken_glass(const Caller& caller, const std::
   entry.what = "break-glass";
   entry.detail = outcome.round.value;
   entry.reason = clean_text("a run without the daemon " + std::string(round::to_string(outcome.state)) +
-                                " under token " + std::to_string(outcome.token.value) + ", as " + join.party.value +
-                                " found it; syzygy history --database URL says who and why",
+                                " under token " + std::to_string(outcome.token.value) + " (reported by " +
+                                join.party.value + "); for the actor and reason, run syzygy history --database URL",
                             kTextBytesMax);
   return entry;
 }

@@ -1,4 +1,4 @@
-// audit_entries.h - what a command is to the table of roles, and to the audit log. Pure.
+// audit_entries.h - maps a command to the role that it requires and to its audit log entries. Pure.
 #pragma once
 
 #include <optional>
@@ -11,10 +11,10 @@ namespace syzygy::api {
 
 access::Call call_of(const round::Command& command);
 
-// The authenticated name goes into the history before what was given as the actor.
+// Prefixes the command's actor with the authenticated name, for the target's history.
 void sign(const Caller& caller, round::Command& command);
 
-// What is written down before the command is done; nullopt: it is no operator's.
+// The entry to write before the command is executed; nullopt unless it is an operator's command.
 std::optional<access::AuditEntry> audit_entry_of(const Caller& caller, const std::string& target,
                                                  const round::Command& command);
 access::AuditEntry answer_to(const access::AuditEntry& asked, const Result<engine::TargetAnswer>& answer);
@@ -23,7 +23,8 @@ access::AuditEntry answer_to(const access::AuditEntry& asked, const Result<engin
 std::optional<access::AuditEntry> vote_of(const Caller& caller, const std::string& target,
                                           const round::Command& command);
 
-// A run without the daemon, as the first join after it found it in the target. Told by each of them: one entry is kept.
+// The entry for a break-glass run whose outcome the join read in the target. Every such join yields one; the auditor
+// keeps only the first.
 std::optional<access::AuditEntry> broken_glass(const Caller& caller, const std::string& target,
                                                const round::Join& join);
 

@@ -1,4 +1,4 @@
-// auditor.h - where the service writes down what operators do; the daemon keeps it in its store.
+// auditor.h - the service's interface to the audit log, which the daemon keeps in its store.
 #pragma once
 
 #include <functional>
@@ -14,15 +14,15 @@ class Auditor {
  public:
   virtual ~Auditor() = default;
 
-  // Makes the entry durable (its sequence, time and hash are filled in), then says which it became. Never blocks;
-  // `done` is called exactly once, on a thread of its own or at once, and may be empty.
+  // Fills in the entry's sequence number, time and hash, makes it durable, and passes the number to `done`. Never
+  // blocks. `done` may be empty; otherwise it is called exactly once, immediately or on another thread.
   using Recorded = std::function<void(Result<std::uint64_t>)>;
   virtual void record(access::AuditEntry entry, Recorded done) = 0;
 
   struct Page {
     std::vector<access::AuditEntry> entries;
-    std::uint64_t last = 0;  // the newest of the log
-    std::string hash;        // of that one
+    std::uint64_t last = 0;  // the sequence number of the log's newest entry
+    std::string hash;        // of that entry
   };
   // Oldest first. Blocks on the store.
   virtual Result<Page> read(std::uint64_t after, std::size_t limit) = 0;

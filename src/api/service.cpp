@@ -15,20 +15,20 @@
 namespace syzygy::api {
 namespace {
 
-// `name` of a target or a barrier; empty: the call names none.
+// `name` is a target's or a barrier's; empty if the call has none.
 Result<void> authorise(const Caller& caller, access::Call call, std::string_view name = {}) {
   if (caller.authorised) return caller.identity ? access::allow(*caller.identity, call, name) : Result<void>{};
   return failure(ErrorCode::kUnauthenticated, "UNAUTHENTICATED",
-                 "this daemon answers only with its bearer token; give it with --token-file (SYZYGY_TOKEN_FILE), or as "
-                 "the header Authorization: Bearer TOKEN");
+                 "the bearer token is missing, invalid or revoked; pass a valid one with --token-file "
+                 "(SYZYGY_TOKEN_FILE) or in the header Authorization: Bearer TOKEN");
 }
 
 Result<void> check_prefix(const std::string& prefix) {
   if (prefix.size() <= kNameBytesMax) return {};
-  return failure(ErrorCode::kInvalidArgument, "NAME_INVALID",
-                 "the prefix is " + std::to_string(prefix.size()) + " bytes long; no target's name has more than " +
-                     std::to_string(kNameBytesMax),
-                 {{"field", "prefix"}});
+  return failure(
+      ErrorCode::kInvalidArgument, "NAME_INVALID",
+      "the prefix is " + std::to_string(prefix.size()) + " bytes long; the limit is " + std::to_string(kNameBytesMax),
+      {{"field", "prefix"}});
 }
 
 std::size_t page(std::size_t limit) { return limit == 0 ? kPageSize : std::min(limit, kPageSizeMax); }
@@ -37,7 +37,7 @@ std::size_t page(std::size_t limit) { return limit == 0 ? kPageSize : std::min(l
 RoundId fresh_round() {
   static constexpr char kDigits[] = "0123456789abcdef";
   std::array<unsigned char, 16> bytes{};
-  // Never fails for so few bytes on Linux; without randomness two rounds could share an id, so nothing may go on.
+  // Does not fail for so few bytes on Linux. Without randomness two rounds could share an ID, so abort.
   if (::getentropy(bytes.data(), bytes.size()) != 0) std::abort();
   bytes[6] = static_cast<unsigned char>((bytes[6] & 0x0F) | 0x40);
   bytes[8] = static_cast<unsigned char>((bytes[8] & 0x3F) | 0x80);
@@ -119,7 +119,7 @@ void Service::note_rejected_report(const std::string& target, const std::string&
 void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round::Compatibility> done) {
   auto ok = authorise(caller, access::Call::kRead, query.target);
   if (ok && query.manifest) ok = check_manifest(*query.manifest);
-  if (ok && (!query.manifest || !query.release.empty())) ok = check_name("release", query.release.value);
+  if (ok && (!query.manifest || !query.release.empty())) ok = check_release_name(query.release);
   if (!ok) return done(std::unexpected(std::move(ok.error())));
   if (query.record && query.manifest && !query.release.empty() &&
       authorise(caller, access::Call::kTakePart, query.target)) {
@@ -141,9 +141,9 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
 }
 
 Result<Auditor::Page> Service::audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit) {
-  // The chain is whole or nothing: it is for those who see every target.
+  // The hash chain can be verified only as a whole, so the caller needs access to every target.
   if (auto ok = authorise(caller, access::Call::kReadAudit, "*"); !ok) return std::unexpected(std::move(ok.error()));
-  if (auditor_ == nullptr) return failure(ErrorCode::kNotFound, "AUDIT_MISSING", "This daemon keeps no audit log.");
+  if (auditor_ == nullptr) return failure(ErrorCode::kNotFound, "AUDIT_MISSING", "this daemon has no audit log");
   return auditor_->read(after, page(limit));
 }
 
@@ -152,8 +152,7 @@ engine::WaitId Service::get(const Caller& caller, const std::string& target, con
   auto ok = authorise(caller, access::Call::kRead, target);
   if (ok) ok = check_target(target);
   if (ok && wait.count() < 0) {
-    ok = failure(ErrorCode::kInvalidArgument, "DURATION_INVALID", "wait is negative; give a duration of 0 or more",
-                 {{"field", "wait"}});
+    ok = failure(ErrorCode::kInvalidArgument, "DURATION_INVALID", "wait must not be negative", {{"field", "wait"}});
   }
   if (!ok) {
     done(std::unexpected(std::move(ok.error())));
@@ -194,10 +193,10 @@ Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, 
       return std::unexpected(std::move(ok.error()));
     }
   }
-  // One more than a page: whoever shows a whole page asks for it to know whether there is another.
+  // A caller asks for one more than a full page to learn whether there is a next page.
   if (limit != kPageSizeMax + 1) limit = page(limit);
   if (!caller.identity) return engine_.list(prefix, after, limit);
-  constexpr std::size_t kAtOnceMin = 100;  // most may be others'
+  constexpr std::size_t kAtOnceMin = 100;  // the caller may have no access to most of them
   const std::size_t at_once = std::max(limit, kAtOnceMin);
   std::vector<engine::TargetStatePtr> seen;
   for (std::string from = after;;) {
@@ -218,7 +217,7 @@ Result<std::vector<round::Event>> Service::events(const Caller& caller, const st
   if (auto ok = check_target(target); !ok) return std::unexpected(std::move(ok.error()));
   auto events = engine_.events(TargetName{target}, after, page(limit));
   if (!events || !events->empty()) return events;
-  const auto known = engine_.list(target, "", 1);  // the name itself sorts first among those that begin with it
+  const auto known = engine_.list(target, "", 1);  // the exact name sorts first among those with this prefix
   if (!known) return std::unexpected(known.error());
   if (known->empty() || known->front()->record.target.value != target) {
     return std::unexpected(engine::target_unknown(TargetName{target}));
@@ -241,7 +240,7 @@ Result<engine::Engine::Barriers> Service::barriers(const Caller& caller, const s
 
 engine::WaitId Service::barrier(const Caller& caller, const std::string& name, barrier::Command command, Duration wait,
                                 Done<engine::BarrierAnswer> done) {
-  // Who gives up tells the others: that is part of taking part.
+  // Severing a barrier is how a party reports its failure, so it needs no operator role.
   auto ok = authorise(caller, access::Call::kTakePart, name);
   if (ok) ok = check(name, command, wait, engine_.options().barriers);
   if (!ok) {

@@ -1,11 +1,11 @@
-// service.h - what both transports serve: validates, authorises, and hands commands to the engine. No wire types here.
+// service.h - the API behind both transports: authorises and validates requests, and passes them to the engine. It has
+// no wire types.
 //
-// What an identity may do is in access/role.h; a target that is none of its business is refused by name, and left out
-// of lists and watches. What operators do is written down before it is done, where there is an auditor. Every function
-// checks its input first (validation.h) and answers a bad one without reaching the engine. A refusal by the machines
-// themselves is in the answer's reply (reply.error), together with the state; whoever shows it decides how. `done` is
-// called exactly once, perhaps before the call returns, else on an engine thread; it must not block. Threads: any.
-// list() and events() read the store and may block for as long as it does.
+// access/role.h defines the permissions. A target that an identity has no access to is refused if named, and omitted
+// from lists and watches. With an auditor, operators' commands are recorded before they are executed. Invalid input
+// (validation.h) never reaches the engine. A refusal by a state machine is returned in reply.error, together with the
+// state. `done` is called exactly once, before the call returns or on an engine thread, and must not block.
+// Thread-safe. list() and events() read the store and may block.
 #pragma once
 
 #include <functional>
@@ -23,15 +23,15 @@
 
 namespace syzygy::api {
 
-// Who asks, as the transport found out.
+// The caller, as the transport identified it.
 struct Caller {
   std::string address;      // for logs
-  bool authorised = false;  // it is known who that is, or everybody may call
+  bool authorised = false;  // authenticated, or the daemon requires no authentication
   access::IdentityPtr identity = {};
 };
 
 inline constexpr std::size_t kRequestBytesMax = 8 << 20;  // one request, on either port
-inline constexpr std::size_t kPageSize = 100;             // of a list, where none is asked for
+inline constexpr std::size_t kPageSize = 100;             // the default for lists
 inline constexpr std::size_t kPageSizeMax = 1'000;
 
 template <class T>
@@ -59,33 +59,32 @@ class Service {
   // names may come from an unauthenticated caller. submit() calls this itself.
   void note_rejected_report(const std::string& target, const std::string& party);
 
-  // With a wait of 0: the present state. Else the answer once the target has moved beyond (epoch, after).
+  // With a wait of 0, returns the current state. Otherwise waits until the target has moved past (epoch, after).
   engine::WaitId get(const Caller& caller, const std::string& target, const std::string& epoch, Revision after,
                      Duration wait, Done<engine::TargetStatePtr> done);
   Result<engine::SubscriptionPtr> watch(const Caller& caller, const std::string& target, const std::string& epoch,
                                         Revision after, engine::Engine::OnUpdate sink);
   Result<engine::SubscriptionPtr> watch_all(const Caller& caller, const std::string& prefix,
                                             engine::Engine::OnUpdate sink);
-  // A limit of 0 stands for kPageSize; more than kPageSizeMax + 1 for kPageSizeMax (the one more tells whether there is
-  // another page).
+  // A limit of 0 means kPageSize. kPageSizeMax + 1 is allowed, to detect a next page; more means kPageSizeMax.
   Result<std::vector<engine::TargetStatePtr>> list(const Caller& caller, const std::string& prefix,
                                                    const std::string& after, std::size_t limit);
-  // kNotFound TARGET_UNKNOWN where there is no such target.
+  // kNotFound TARGET_UNKNOWN if there is no such target.
   Result<std::vector<round::Event>> events(const Caller& caller, const std::string& target, Revision after,
                                            std::size_t limit);
 
-  // An Enter without a lease of its own that waits gets one that lasts beyond the wait.
+  // An Enter that waits and specifies no lease gets one that outlasts the wait.
   engine::WaitId barrier(const Caller& caller, const std::string& name, barrier::Command command, Duration wait,
                          Done<engine::BarrierAnswer> done);
 
-  // A limit as in list(); of barriers looked at.
+  // The limit is as in list(), and counts the barriers examined.
   Result<engine::Engine::Barriers> barriers(const Caller& caller, const std::string& prefix, const std::string& after,
                                             std::size_t limit);
 
   // The audit log from `after` on, oldest first; a limit as in list(). kNotFound AUDIT_MISSING without an auditor.
   Result<Auditor::Page> audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit);
 
-  // The caller of a pending get() or barrier() is gone: its `done` gets kCancelled, unless it was called already.
+  // Cancels a pending get() or barrier(). Its `done` receives kCancelled, unless it was already called.
   void cancel(engine::WaitId wait) { engine_.cancel(wait); }
 
   [[nodiscard]] Result<Instant> now() { return engine_.now(); }
@@ -100,8 +99,7 @@ class Service {
   Auditor* auditor_;
 };
 
-// One line for people about a target, or one of its rounds: who is here, and why it stands so (cause.h). Pure; used by
-// lists and logs.
+// A one-line summary of a target, a round or a barrier: the parties present and the cause (cause.h). Pure.
 std::string summary(const round::Record& record);
 std::string summary(const round::Record& record, const round::Round& r);
 std::string summary(const barrier::Record& record);

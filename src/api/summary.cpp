@@ -1,4 +1,4 @@
-// One line for people about a target, or a barrier.
+// The one-line summaries of targets and barriers (service.h).
 #include "api/cause.h"
 #include "api/service.h"
 #include "round/view.h"
@@ -39,7 +39,7 @@ std::string summary(const barrier::Record& record) {
       return "reached" + (here.empty() ? "" : text.substr(text.find(": ")));
     }
     case barrier::State::kSevered:
-      return "given up: " + record.reason;
+      return "aborted: " + record.reason;
   }
   return {};
 }

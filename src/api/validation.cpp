@@ -34,9 +34,9 @@ Checked optional_name(const std::string& field, std::string_view word, std::stri
 Checked request(const round::RequestId& id) {
   if (auto ok = name("request.incarnation", "incarnation", id.incarnation.value); !ok) return ok;
   if (id.sequence == 0) {
-    return refuse("FIELD_INVALID", "request.sequence",
-                  "request.sequence is 0; a process numbers its requests from 1, rising, and keeps the number over "
-                  "retries");
+    return refuse(
+        "FIELD_INVALID", "request.sequence",
+        "request.sequence is 0; number a process's requests from 1 upwards, and keep the number when retrying");
   }
   return {};
 }
@@ -44,10 +44,10 @@ Checked request(const round::RequestId& id) {
 Checked duration(const std::string& field, Duration value, Duration least, Duration most) {
   if (value >= least && value <= most) return {};
   return refuse("DURATION_INVALID", field,
-                field + " is " + shown(value) + "; it must be " + shown(least) + " to " + shown(most));
+                field + " is " + shown(value) + "; it must be from " + shown(least) + " to " + shown(most));
 }
 
-// 0 stands for the default.
+// 0 means the default.
 Checked lease(Duration value, Duration usual, Duration most) {
   if (value.count() == 0) return {};
   return duration("lease", value, std::min(kLeaseMin, usual), most);
@@ -59,11 +59,11 @@ Checked quorum(const std::string& field, const round::Quorum& value, std::size_t
     if (auto ok = name(field + ".roster", "party", party.value); !ok) return ok;
   }
   if (!value.roster.empty() && value.parties != value.roster.size()) {
-    return no(field + " names " + std::to_string(value.roster.size()) + " parties and asks for " +
-              std::to_string(value.parties) + "; give one of the two");
+    return no(field + " names " + std::to_string(value.roster.size()) + " parties but asks for " +
+              std::to_string(value.parties) + "; give either a roster or a number");
   }
   if (value.parties == 0 || value.parties > most) {
-    return no("a quorum of " + std::to_string(value.parties) + " cannot be; say how many parties must be there, 1 to " +
+    return no("invalid quorum " + std::to_string(value.parties) + ": the number of parties must be from 1 to " +
               std::to_string(most));
   }
   return {};
@@ -89,7 +89,7 @@ Checked plan(const TargetName& target, Plan& value) {
   if (value.target.empty()) value.target = target;
   if (value.target != target) {
     return refuse("PLAN_INVALID", "plan.target",
-                  "the plan is for target " + printable(value.target.value) + ", the request for " +
+                  "the plan is for target " + printable(value.target.value) + ", but the request is for " +
                       printable(target.value) + "; compute the plan for the target that you join");
   }
   auto checked = check_plan(value);
@@ -97,16 +97,16 @@ Checked plan(const TargetName& target, Plan& value) {
   return checked;
 }
 
-// The database's own words for itself: compared as they are, so they are refused rather than cleaned.
+// These values are compared exactly, so invalid ones are refused instead of cleaned.
 Checked binding(const std::string& field, round::Binding& value) {
   if (value.application.empty()) value.application = "default";
   if (auto ok = optional_name(field + ".minted_id", "database id", value.minted_id); !ok) return ok;
   if (auto ok = optional_name(field + ".system_id", "database system id", value.system_id); !ok) return ok;
   if (auto ok = name(field + ".application", "application", value.application); !ok) return ok;
-  // A database's name may be anything that its server allows, an SQLite path among them.
+  // A database name can be anything that its server allows, including an SQLite path.
   if (value.database.size() > kTextBytesMax || !is_utf8(value.database)) {
     return refuse("FIELD_INVALID", field + ".database",
-                  field + ".database is not up to " + std::to_string(kTextBytesMax) + " bytes of UTF-8");
+                  field + ".database must be at most " + std::to_string(kTextBytesMax) + " bytes of UTF-8");
   }
   return {};
 }
@@ -188,17 +188,17 @@ Checked reason_given(std::string& reason, std::string_view what) {
   reason = clean_text(reason, kTextBytesMax);
   if (reason.find_first_not_of(' ') != std::string::npos) return {};
   return refuse("FIELD_MISSING", "reason",
-                "reason is missing: " + std::string(what) + " is kept with who did it and why");
+                "a reason is required to " + std::string(what) + "; pass --reason (reason over HTTP)");
 }
 
 void actor_given(std::string& actor) {
   actor = clean_text(actor, kLabelBytesMax);
-  if (actor.empty()) actor = "somebody";
+  if (actor.empty()) actor = "unknown";
 }
 
 Checked token_given(Token token) {
   if (token.value != 0) return {};
-  return refuse("FIELD_MISSING", "token", "token is missing: it is the one that was granted with the election");
+  return refuse("FIELD_MISSING", "token", "token is missing; send the fencing token that the daemon granted");
 }
 
 // ---- one function for each command ----
@@ -242,7 +242,7 @@ struct Checker {
                       c.plan.value.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (!c.withdraw && !hash) {
       return refuse("FIELD_INVALID", "plan_hash",
-                    "plan_hash is not the hash of a plan, nor at least its first " + std::to_string(kDigitsMin) +
+                    "plan_hash must be a plan's hash, or at least its first " + std::to_string(kDigitsMin) +
                         " digits; syzygy status shows it");
     }
     if (auto ok = duration("vote_for", c.vote_for, Duration{0}, kVoteMax); !ok) return ok;
@@ -282,7 +282,7 @@ struct Checker {
     if (auto ok = optional_name("exempt", "party", c.exempt.value); !ok) return ok;
     if (auto ok = duration("exempt_for", c.exempt_for, Duration{0}, kExcuseMax); !ok) return ok;
     actor_given(c.actor);
-    return reason_given(c.reason, "what is said about the release gate");
+    return reason_given(c.reason, "change the release gate");
   }
   Checked operator()(round::RegisterRelease& c) const {
     if (auto ok = name("release", "release", c.release.value); !ok) return ok;
@@ -291,7 +291,7 @@ struct Checker {
   static Checked instance(const std::string& field, const std::string& id) {
     if (id.size() > kInstanceBytesMax) {
       return refuse("NAME_INVALID", field,
-                    field + " has " + std::to_string(id.size()) + " bytes; an instance's id has at most " +
+                    field + " has " + std::to_string(id.size()) + " bytes; the limit for an instance ID is " +
                         std::to_string(kInstanceBytesMax));
     }
     return name(field, "instance", id);
@@ -335,13 +335,13 @@ struct Checker {
     if (auto ok = request(c.request); !ok) return ok;
     if (auto ok = optional_name("round_id", "round", c.round.value); !ok) return ok;
     actor_given(c.actor);
-    return reason_given(c.reason, "severing");
+    return reason_given(c.reason, "abort a round");
   }
   Checked operator()(round::ResolveBegin& c) const {
     if (auto ok = request(c.request); !ok) return ok;
     if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
     actor_given(c.actor);
-    return reason_given(c.reason, "resolving");
+    return reason_given(c.reason, "resolve a round");
   }
   Checked operator()(round::ResolveFinish& c) const {
     if (auto ok = request(c.request); !ok) return ok;
@@ -352,12 +352,13 @@ struct Checker {
     }
     if (auto ok = outcome("found", c.found); !ok) return ok;
     actor_given(c.actor);
-    return reason_given(c.reason, "resolving");
+    return reason_given(c.reason, "resolve a round");
   }
   Checked operator()(round::SetTarget& c) const {
     if (auto ok = request(c.request); !ok) return ok;
     if (!c.change_pin && !c.excuse && !c.rebind && !c.archive) {
-      return refuse("FIELD_MISSING", "pin", "nothing to set: give a pin, an excuse or a binding");
+      return refuse("FIELD_MISSING", "pin",
+                    "nothing to set: give a pin, an excuse, a database to rebind to, or archive");
     }
     if (c.pin) {
       if (auto ok = quorum("pin.quorum", *c.pin, settings.parties_max); !ok) return ok;
@@ -371,7 +372,7 @@ struct Checker {
     }
     actor_given(c.actor);
     const bool audited = c.rebind || (c.excuse && c.excuse_for.count() > 0);
-    if (audited) return reason_given(c.reason, c.rebind ? "rebinding" : "excusing a party");
+    if (audited) return reason_given(c.reason, c.rebind ? "rebind a target" : "excuse a party");
     c.reason = clean_text(c.reason, kTextBytesMax);
     return {};
   }
@@ -381,7 +382,7 @@ struct Checker {
   Checked operator()(round::Remind&) const { return not_a_request(); }
 
   static Checked not_a_request() {
-    return refuse("FIELD_INVALID", "command", "this is not for callers: only the daemon tells the time");
+    return refuse("FIELD_INVALID", "command", "this command is internal to the daemon and cannot be requested");
   }
 };
 
@@ -407,7 +408,7 @@ std::string clean(std::string_view text, std::size_t bytes_max, bool keeps_lines
     } else if (byte == '\n' || byte == '\t') {
       out.push_back(keeps_lines && byte == '\n' ? '\n' : ' ');
     } else if (byte == '\r') {
-      // Of a line break, or of nothing that could be shown.
+      // Dropped: it is part of a line break, or invisible.
     } else if (point.size() < size || !is_utf8(point)) {
       size = 1;
       escape(byte);
@@ -433,6 +434,8 @@ std::string clean_lines(std::string_view text, std::size_t bytes_max) { return c
 
 Result<void> check_target(std::string_view target) { return name("target", "target", target); }
 
+Result<void> check_release_name(const ReleaseName& release) { return name("release", "release", release.value); }
+
 Result<void> check_manifest(const round::Manifest& value) { return manifest(value); }
 
 Result<void> check(const TargetName& target, round::Command& command, const round::Settings& settings) {
@@ -457,7 +460,8 @@ Result<void> check(std::string_view barrier_name, barrier::Command& command, Dur
   }
   if (auto* await = std::get_if<barrier::Await>(&command)) {
     if (await->generation.value == 0) {
-      return refuse("FIELD_MISSING", "generation", "generation is missing: it is the one that entering answered with");
+      return refuse("FIELD_MISSING", "generation",
+                    "generation is missing; send the one that was returned on entering the barrier");
     }
     return name("incarnation", "incarnation", await->incarnation.value);
   }
@@ -469,7 +473,7 @@ Result<void> check(std::string_view barrier_name, barrier::Command& command, Dur
     if (auto ok = name("party", "party", sever->party.value); !ok) return ok;
     if (auto ok = name("incarnation", "incarnation", sever->incarnation.value); !ok) return ok;
     sever->reason = clean_text(sever->reason, kTextBytesMax);
-    if (sever->reason.empty()) sever->reason = "severed by " + sever->party.value;
+    if (sever->reason.empty()) sever->reason = "aborted by " + sever->party.value;
     return {};
   }
   return Checker::not_a_request();

@@ -1,8 +1,8 @@
-// validation.h - what a request must be like before it reaches the engine. Pure: values in, values or an Error out.
+// validation.h - checks a request before it reaches the engine. Pure.
 //
-// Names, ids, numbers and durations are checked and refused; texts for people (reasons, messages, hosts, notes) are
-// cleaned and cut instead, since nobody should lose a report over its wording. Every error is kInvalidArgument with the
-// field in metadata["field"]; reasons: NAME_INVALID, FIELD_MISSING, FIELD_INVALID, PLAN_INVALID, QUORUM_INVALID,
+// Invalid names, IDs, numbers and durations are refused. Free text (reasons, messages, hosts, notes) is cleaned and
+// truncated instead, so that a report is never lost because of its wording. Every error is kInvalidArgument, with the
+// field in metadata["field"]. Reasons: NAME_INVALID, FIELD_MISSING, FIELD_INVALID, PLAN_INVALID, QUORUM_INVALID,
 // DURATION_INVALID.
 #pragma once
 
@@ -19,27 +19,27 @@ namespace syzygy::api {
 inline constexpr std::size_t kTextBytesMax = 4'096;  // reasons, messages, notes: longer ones are cut with "..."
 inline constexpr std::size_t kLabelBytesMax = 200;   // hosts, versions, actors: the same
 inline constexpr Duration kWaitMax{600'000};         // of one blocking query or barrier wait; longer ones are shortened
-inline constexpr Duration kTimeoutMax{7LL * 24 * 3'600'000};   // of a party's waiting
+inline constexpr Duration kTimeoutMax{7LL * 24 * 3'600'000};   // of a party's wait
 inline constexpr Duration kExcuseMax{366LL * 24 * 3'600'000};  // of an excuse
 inline constexpr Duration kVoteMax{366LL * 24 * 3'600'000};    // of a vote, and of a hold
-inline constexpr std::size_t kInstanceBytesMax = 64;           // of the id of an instance of the application
-inline constexpr std::size_t kSnapshotStepsMax = 256;          // of the history that a join shows
-inline constexpr Duration kLeaseMin{1'000};  // shorter only where the settings' own default is (tests)
+inline constexpr std::size_t kInstanceBytesMax = 64;           // of an application instance's ID
+inline constexpr std::size_t kSnapshotStepsMax = 256;          // of a snapshot's recent steps
+inline constexpr Duration kLeaseMin{1'000};                    // unless the default lease is shorter (tests)
 
-// `text` on one line, without anything that could change a terminal: line breaks and tabs are spaces, other control
-// characters and bytes that are not UTF-8 are escaped (\x1b), and what is longer than `bytes_max` is cut and ends in
-// "...".
+// `text` on one line and safe for a terminal. Line breaks and tabs become spaces, other control characters and invalid
+// UTF-8 are escaped (\x1b), and text longer than `bytes_max` is truncated with "...".
 std::string clean_text(std::string_view text, std::size_t bytes_max);
-// The same, and line breaks stay: a message of a database has several lines.
+// The same, but keeps line breaks, for multi-line database messages.
 std::string clean_lines(std::string_view text, std::size_t bytes_max);
 
 Result<void> check_target(std::string_view name);
+Result<void> check_release_name(const ReleaseName& release);
 Result<void> check_manifest(const round::Manifest& manifest);
 
-// Checks `command` and cleans its texts. Commands that only the engine gives (Tick, Grace) are refused.
+// Checks `command` and cleans its texts. Internal commands, such as Tick and Grace, are refused.
 Result<void> check(const TargetName& target, round::Command& command, const round::Settings& settings);
 
-// The same. An Enter that waits and names no lease gets one that lasts beyond the wait.
+// The same for a barrier. An Enter that waits and specifies no lease gets one that outlasts the wait.
 Result<void> check(std::string_view name, barrier::Command& command, Duration wait, const barrier::Settings& settings);
 
 }  // namespace syzygy::api
