@@ -262,8 +262,9 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
       for (const std::string& kind : texts) {
         const auto found = std::ranges::find(notify::kKinds, kind);
         if (found == notify::kKinds.end() || kind == "test") {
-          return bad("kinds must be waits, lost, failed, indeterminate, applied or gate, not \"" + printable(kind) +
-                     "\"");
+          return bad(
+              "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue or rejected, not \"" +
+              printable(kind) + "\"");
         }
         receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));
       }

@@ -2,7 +2,6 @@
 
 #include <prometheus/metric_family.h>
 
-#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -16,11 +15,11 @@ namespace {
 class Metrics final : public prometheus::Collectable {
  public:
   Metrics(const transport::GrpcServer& grpc, std::shared_ptr<const transport::Connections> connections,
-          const RoundLog& rounds, const std::atomic<std::int64_t>& certificate_ends_at,
+          const TargetGauges& targets, const std::atomic<std::int64_t>& certificate_ends_at,
           const notify::Notifier& notifier)
       : grpc_(grpc),
         connections_(std::move(connections)),
-        rounds_(rounds),
+        targets_(targets),
         certificate_ends_at_(certificate_ends_at),
         notifier_(notifier) {}
 
@@ -46,15 +45,24 @@ class Metrics final : public prometheus::Collectable {
         static_cast<double>(connections_->max()));
     add("syzygy_connections_refused_total", "Connections refused at the limit.", MetricType::Counter,
         static_cast<double>(connections_->refused()));
-    const RoundLog::Waiting waiting = rounds_.waiting();
     const auto now = std::chrono::duration_cast<Duration>(std::chrono::system_clock::now().time_since_epoch());
-    const std::int64_t oldest = waiting.oldest_since ? now.count() - waiting.oldest_since->ms : 0;
-    add("syzygy_oldest_wait_seconds", "Longest current wait of a party for its quorum; 0 if none is waiting.",
-        MetricType::Gauge, static_cast<double>(std::max<std::int64_t>(oldest, 0)) / 1'000);
+    const TargetGauges::Totals totals = targets_.totals(Instant{now.count()});
+    add("syzygy_oldest_wait_seconds",
+        "Longest current wait of a party, excluding holds and pauses; 0 if there is none.", MetricType::Gauge,
+        std::chrono::duration<double>(totals.oldest_wait).count());
     add("syzygy_waiting_parties", "Processes waiting in a round, excluding observers.", MetricType::Gauge,
-        static_cast<double>(waiting.parties));
+        static_cast<double>(totals.waiting_parties));
     add("syzygy_indeterminate_targets", "Targets blocked until an operator resolves an unknown outcome.",
-        MetricType::Gauge, static_cast<double>(waiting.indeterminate));
+        MetricType::Gauge, static_cast<double>(totals.indeterminate_targets));
+    add("syzygy_stuck_targets", "Targets with expired votes, or with conflicting votes or no applier for 15 minutes.",
+        MetricType::Gauge, static_cast<double>(totals.stuck_targets));
+    add("syzygy_oldest_pending_post_deploy_seconds",
+        "Longest time that a post-deploy migration with a vote has been pending beyond its hold; 0 if there is none.",
+        MetricType::Gauge, std::chrono::duration<double>(totals.oldest_pending_post_deploy).count());
+    add("syzygy_rejected_regions", "Regions whose sidecar reports are being rejected, summed over all targets.",
+        MetricType::Gauge, static_cast<double>(totals.rejected_regions));
+    add("syzygy_silent_instances", "Instances that stopped reporting and may still be running.", MetricType::Gauge,
+        static_cast<double>(totals.silent_instances));
     add("syzygy_notifications_sent_total", "Notifications delivered.", MetricType::Counter,
         static_cast<double>(notifier_.sent()));
     add("syzygy_notifications_failed_total", "Notifications that could not be delivered; see the log.",
@@ -71,7 +79,7 @@ class Metrics final : public prometheus::Collectable {
  private:
   const transport::GrpcServer& grpc_;
   std::shared_ptr<const transport::Connections> connections_;
-  const RoundLog& rounds_;
+  const TargetGauges& targets_;
   const std::atomic<std::int64_t>& certificate_ends_at_;
   const notify::Notifier& notifier_;
 };
@@ -80,10 +88,10 @@ class Metrics final : public prometheus::Collectable {
 
 std::shared_ptr<prometheus::Collectable> make_metrics(const transport::GrpcServer& grpc,
                                                       std::shared_ptr<const transport::Connections> connections,
-                                                      const RoundLog& rounds,
+                                                      const TargetGauges& targets,
                                                       const std::atomic<std::int64_t>& certificate_ends_at,
                                                       const notify::Notifier& notifier) {
-  return std::make_shared<Metrics>(grpc, std::move(connections), rounds, certificate_ends_at, notifier);
+  return std::make_shared<Metrics>(grpc, std::move(connections), targets, certificate_ends_at, notifier);
 }
 
 }  // namespace syzygy::daemon

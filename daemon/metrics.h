@@ -1,4 +1,4 @@
-// metrics.h - process metrics for /metrics: gRPC, connections, waits, notifications and build. Thread-safe.
+// metrics.h - process metrics for /metrics: gRPC, connections, alerts, notifications and build. Thread-safe.
 #pragma once
 
 #include <prometheus/collectable.h>
@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "daemon/round_log.h"
+#include "daemon/target_gauges.h"
 #include "notify/notifier.h"
 #include "transport/connections.h"
 #include "transport/grpc/server.h"
@@ -18,7 +18,7 @@ namespace syzygy::daemon {
 // no certificate.
 std::shared_ptr<prometheus::Collectable> make_metrics(const transport::GrpcServer& grpc,
                                                       std::shared_ptr<const transport::Connections> connections,
-                                                      const RoundLog& rounds,
+                                                      const TargetGauges& targets,
                                                       const std::atomic<std::int64_t>& certificate_ends_at,
                                                       const notify::Notifier& notifier);
 

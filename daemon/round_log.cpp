@@ -1,6 +1,5 @@
 #include "daemon/round_log.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -10,21 +9,6 @@
 
 namespace syzygy::daemon {
 namespace {
-
-RoundLog::Waiting waiting_in(const round::Record& record) {
-  RoundLog::Waiting out;
-  for (const round::Round& r : record.rounds) {
-    if (r.state == round::State::kIndeterminate) out.indeterminate = 1;
-    if (round::is_final(r.state)) continue;
-    for (const round::Member& member : r.members) {
-      if (!round::is_present(member)) continue;
-      ++out.parties;
-      if (r.state != round::State::kGathering) continue;
-      out.oldest_since = std::min(out.oldest_since.value_or(member.joined_at), member.joined_at);
-    }
-  }
-  return out;
-}
 
 // Logs this round's own fields; the target's summary may describe another round.
 void tell_of(const round::Record& record, const round::Round& r) {
@@ -42,12 +26,27 @@ void tell_of(const round::Record& record, const round::Round& r) {
               {"next", cause.next.empty() ? "" : cause.next.front().command}});
 }
 
+void log_rejections(const round::Record& record, const std::map<PartyName, round::Rejection>& before) {
+  for (const auto& [party, rejection] : record.gate.rejected) {
+    const auto old = before.find(party);
+    if (old != before.end() && old->second.since == rejection.since) continue;
+    log::warning("sidecar reports are being rejected: check the sidecars' token; their log has the reason",
+                 {{"target", record.target.value}, {"party", party.value}});
+  }
+  for (const auto& [party, rejection] : before) {
+    if (record.gate.rejected.contains(party)) continue;
+    log::info("sidecar reports are no longer being rejected",
+              {{"target", record.target.value}, {"party", party.value}});
+  }
+}
+
 }  // namespace
 
 void RoundLog::take(const engine::TargetState& state, bool tell) {
   const round::Record& record = state.record;
   std::vector<const round::Round*> moved;
   std::vector<const round::Round*> lost;
+  std::map<PartyName, round::Rejection> rejected_before;
   {
     const std::lock_guard lock(mutex_);
     const auto before = known_.find(record.target);
@@ -57,7 +56,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
       return;  // already logged
     }
     const Seen past = known ? std::move(before->second) : Seen{};
-    Seen now{state.epoch, record.revision, {}, waiting_in(record)};
+    Seen now{state.epoch, record.revision, {}, record.gate.rejected};
     for (const round::Round& r : record.rounds) {
       const Token granted = r.grant ? r.grant->token : Token{};
       now.rounds.emplace(r.id, std::pair{r.state, granted});
@@ -70,6 +69,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
         lost.push_back(&r);
       }
     }
+    rejected_before = past.rejected;
     known_.insert_or_assign(record.target, std::move(now));
   }
   if (!tell) return;
@@ -80,18 +80,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
                                          {"summary", api::summary(record, *r)}});
   }
   for (const round::Round* r : moved) tell_of(record, *r);
-}
-
-RoundLog::Waiting RoundLog::waiting() const {
-  const std::lock_guard lock(mutex_);
-  Waiting all;
-  for (const auto& [target, seen] : known_) {
-    all.parties += seen.waiting.parties;
-    all.indeterminate += seen.waiting.indeterminate;
-    if (const auto since = seen.waiting.oldest_since)
-      all.oldest_since = std::min(all.oldest_since.value_or(*since), *since);
-  }
-  return all;
+  log_rejections(record, rejected_before);
 }
 
 }  // namespace syzygy::daemon

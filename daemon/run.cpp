@@ -30,6 +30,7 @@
 #include "daemon/notify.h"
 #include "daemon/round_log.h"
 #include "daemon/store_command.h"
+#include "daemon/target_gauges.h"
 #include "engine/engine.h"
 #include "engine/replay.h"
 #include "notify/notifier.h"
@@ -140,6 +141,7 @@ class Daemon {
         });
     if (auto watching = engine_->watch_all("", [this](const engine::Update& update) {
           round_log_.see(update);
+          gauges_.see(*update.state);
           notifier_->see(update.state);
         })) {
       watching_ = *std::move(watching);
@@ -157,7 +159,7 @@ class Daemon {
     web.token = config_.token;
     web.allowed_hosts = config_.allowed_hosts;
     web.connections = connections_;
-    web.collectables = {make_metrics(*grpc_, connections_, round_log_, certificate_ends_at_, *notifier_)};
+    web.collectables = {make_metrics(*grpc_, connections_, gauges_, certificate_ends_at_, *notifier_)};
     web.log = [](const std::string& text) { log::info(text, {{"part", "http"}}); };
     auto served = http::Server::start(*service_, std::move(web));
     if (!served) return std::unexpected(std::move(served.error()));
@@ -199,6 +201,7 @@ class Daemon {
     ready_ = health.ready;
     frozen_ = health.frozen_targets;
     if (++looks_ % kLooksPerReading == 0) read_secrets_again(false);
+    if (looks_ % kLooksPerRecount == 0) recount_silent_instances();
     look_at_certificate();
   }
 
@@ -285,10 +288,19 @@ class Daemon {
       if (!page) return std::unexpected(page.error());
       for (const engine::TargetStatePtr& state : *page) {
         round_log_.know(*state);
+        gauges_.see(*state);
         notifier_->see(state);
       }
       if (page->size() < api::kPageSizeMax) return {};
       after = page->back()->record.target.value;
+    }
+  }
+
+  void recount_silent_instances() {
+    for (const TargetName& target : gauges_.with_silent_instances()) {
+      engine_->get(target, [this](const Result<engine::TargetStatePtr>& state) {
+        if (state) gauges_.see(**state);
+      });
     }
   }
 
@@ -311,6 +323,7 @@ class Daemon {
   }
 
   static constexpr int kLooksPerReading = 2;
+  static constexpr int kLooksPerRecount = 5;
 
   Config config_;
   std::shared_ptr<transport::Connections> connections_;
@@ -320,6 +333,7 @@ class Daemon {
   std::unique_ptr<api::Service> service_;
   std::unique_ptr<notify::Notifier> notifier_;
   RoundLog round_log_;
+  TargetGauges gauges_;
   engine::SubscriptionPtr watching_;
   std::unique_ptr<transport::GrpcServer> grpc_;
   std::unique_ptr<http::Server> http_;

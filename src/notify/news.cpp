@@ -5,28 +5,44 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include <algorithm>
 #include <array>
 #include <boost/json.hpp>
+#include <utility>
 
 #include "api/cause.h"
 #include "base/name.h"
-#include "round/election.h"
-#include "round/gate.h"
-#include "round/view.h"
 
 namespace syzygy::notify {
 namespace {
 
 using round::State;
 
-std::optional<Instant> waits_since(const round::Round& r) {
-  std::optional<Instant> since;
-  if (r.state != State::kGathering) return since;
-  for (const round::Member& member : r.members) {
-    if (round::is_present(member)) since = std::min(since.value_or(member.joined_at), member.joined_at);
+Kind kind_of(const api::Alert& alert) {
+  switch (alert.kind) {
+    case api::Alert::Kind::kWaiting:
+      return Kind::kWaits;
+    case api::Alert::Kind::kGateClosed:
+      return Kind::kGate;
+    case api::Alert::Kind::kOverdue:
+      return Kind::kOverdue;
+    case api::Alert::Kind::kRejected:
+      return Kind::kRejected;
+    case api::Alert::Kind::kNoApplier:
+    case api::Alert::Kind::kConflict:
+    case api::Alert::Kind::kVotesExpired:
+      break;
   }
-  return since;
+  return Kind::kStuck;
+}
+
+News make_news(const round::Record& record, Kind kind, const std::string& occurrence, const api::Cause& cause) {
+  News news;
+  news.id = fmt::format("{}/{}", to_string(kind), occurrence);
+  news.kind = kind;
+  news.target = record.target.value;
+  news.text = cause.text;
+  if (!cause.next.empty()) news.command = cause.next.front().command;
+  return news;
 }
 
 // A run started and never reported its outcome, whether or not a successor has been elected.
@@ -81,6 +97,12 @@ std::string_view headline(Kind kind) {
       return "succeeded";
     case Kind::kGate:
       return "is held by the release gate";
+    case Kind::kStuck:
+      return "is stuck";
+    case Kind::kOverdue:
+      return "has an overdue migration";
+    case Kind::kRejected:
+      return "has rejected sidecar reports";
     case Kind::kTest:
       break;
   }
@@ -89,26 +111,24 @@ std::string_view headline(Kind kind) {
 
 }  // namespace
 
-std::vector<News> news_of(const round::Record& record, Duration waits_longer_than) {
+std::vector<News> news_of(const round::Record& record, std::span<const api::Alert> alerts) {
   std::vector<News> all;
+  for (const api::Alert& alert : alerts) {
+    News news = make_news(record, kind_of(alert), alert.occurrence, api::explain(record, alert));
+    news.round = alert.round.value;
+    news.at = alert.from;
+    news.is_alert = true;
+    all.push_back(std::move(news));
+  }
   for (const round::Round& r : record.rounds) {
     const auto add = [&](Kind kind, Instant at, const std::string& which = {}) {
       const api::Cause cause = api::cause_of(record, r);
-      News news;
-      news.id = fmt::format("{}/{}{}", to_string(kind), r.id.value, which.empty() ? "" : "/" + which);
-      news.kind = kind;
-      news.target = record.target.value;
+      News news = make_news(record, kind, r.id.value + (which.empty() ? "" : "/" + which), cause);
       news.round = r.id.value;
       news.text = text_of(kind, r, cause);
-      if (!cause.next.empty()) news.command = cause.next.front().command;
       news.at = at;
       all.push_back(std::move(news));
     };
-    if (const auto since = waits_since(r)) add(Kind::kWaits, *since + waits_longer_than);
-    if (r.state == State::kGathering && round::quorum_complete(record, r) && round::holder(record) == nullptr &&
-        round::gate_is_shut(record, r, record.now)) {
-      add(Kind::kGate, record.now);
-    }
     if (lost_its_applier(r)) add(Kind::kLost, record.now, std::to_string(r.last_run->token.value));
     if (r.state == State::kFailed) add(Kind::kFailed, r.ended_at);
     if (r.state == State::kSucceeded) add(Kind::kApplied, r.ended_at);

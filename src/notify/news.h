@@ -1,11 +1,12 @@
-// news.h - derives notifications from a target's state. Pure: a record always yields the same notifications with the
+// news.h - derives notifications from a target's state. Pure: the same input yields the same notifications with the
 // same IDs, on every daemon.
 #pragma once
 
-#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "api/alerts.h"
 #include "base/time.h"
 #include "notify/receiver.h"
 #include "round/round.h"
@@ -16,14 +17,15 @@ struct News {
   std::string id;  // "failed/ROUND": the same at every daemon
   Kind kind = Kind::kTest;
   std::string target;
-  std::string round;
-  std::string text;     // based on the cause (api/cause.h)
-  std::string command;  // the suggested command; may be empty
-  Instant at;           // when the condition began; for a wait, when to send it
+  std::string round;      // empty: it is about the target
+  std::string text;       // based on the cause (api/cause.h)
+  std::string command;    // the suggested command; may be empty
+  Instant at;             // when it happened; for an alert, when to send it, which may be in the future
+  bool is_alert = false;  // a condition that lasts, so it is sent however long ago it began
 };
 
-// A wait is dated `waits_longer_than` after it began, which may be in the future.
-std::vector<News> news_of(const round::Record& record, Duration waits_longer_than);
+// The outcomes of the record's rounds, and `alerts`, which must be the record's.
+std::vector<News> news_of(const round::Record& record, std::span<const api::Alert> alerts);
 
 News test_news(Instant now);
 

@@ -16,6 +16,7 @@
 #include <thread>
 #include <utility>
 
+#include "api/alerts.h"
 #include "base/name.h"
 #include "base/sha256.h"
 #include "notify/claims.h"
@@ -30,7 +31,9 @@ using Steady = std::chrono::steady_clock;
 constexpr Duration kFirstPause{1'000};
 constexpr Duration kPauseMax{300'000};
 constexpr int kAttempts = 12;
-constexpr Duration kLooksForWaits{1'000};
+// How often the store's time is read while an alert is not due yet.
+constexpr Duration kAlertCheckMin{1'000};
+constexpr Duration kAlertCheckMax{60'000};
 
 struct Sent {
   bool taken = false;
@@ -117,7 +120,7 @@ class Notifier::Line {
   }
 
   [[nodiscard]] Steady::time_point next_look() const {
-    auto at = Steady::now() + (waits_.empty() ? kPauseMax : kLooksForWaits);
+    auto at = Steady::now() + (scheduled_.empty() ? kPauseMax : check_after_);
     for (const Job& job : jobs_) at = std::min(at, std::max(job.next, resume_at_));
     return at;
   }
@@ -126,35 +129,40 @@ class Notifier::Line {
     const std::string& target = state.record.target.value;
     std::set<std::string>& known = told_[target];
     std::set<std::string> present;
-    std::erase_if(waits_, [&](const News& news) { return news.target == target; });
-    for (News& news : news_of(state.record, to_.waits_longer_than)) {
+    std::erase_if(scheduled_, [&](const News& news) { return news.target == target; });
+    std::vector<api::Alert>& alerts = alerts_[target];
+    alerts = api::alerts_of(state.record, to_.waits_longer_than, alerts);
+    for (News& news : news_of(state.record, alerts)) {
       if (!to_.wants(news.kind, target)) continue;
       present.insert(news.id);
       if (known.contains(news.id)) continue;
-      if (news.kind == Kind::kWaits) {
+      if (news.is_alert) {
         present.erase(news.id);  // added when it is queued
-        waits_.push_back(std::move(news));
+        scheduled_.push_back(std::move(news));
       } else if (news.at >= began_ - kToldAfterStart) {
         put(std::move(news));
       }
     }
     known = std::move(present);
     if (known.empty()) told_.erase(target);
+    if (alerts.empty()) alerts_.erase(target);
   }
 
-  // Queues the waits that have lasted long enough.
+  // Queues the alerts that are due.
   void ripen() {
-    if (waits_.empty()) return;
+    if (scheduled_.empty()) return;
     const auto now = store_.now();
+    check_after_ = now ? kAlertCheckMax : kAlertCheckMin;
     if (!now) return;
-    for (auto at = waits_.begin(); at != waits_.end();) {
+    for (auto at = scheduled_.begin(); at != scheduled_.end();) {
       if (at->at > *now) {
+        check_after_ = std::clamp(at->at - *now, kAlertCheckMin, check_after_);
         ++at;
         continue;
       }
       told_[at->target].insert(at->id);
       put(std::move(*at));
-      at = waits_.erase(at);
+      at = scheduled_.erase(at);
     }
   }
 
@@ -223,8 +231,10 @@ class Notifier::Line {
   Instant began_;
 
   // Used only by this receiver's thread.
-  std::map<std::string, std::set<std::string>> told_;  // per target: IDs of current notifications already handled
-  std::vector<News> waits_;                            // waits that are not due yet
+  std::map<std::string, std::set<std::string>> told_;      // per target: IDs of current notifications already handled
+  std::map<std::string, std::vector<api::Alert>> alerts_;  // per target
+  std::vector<News> scheduled_;                            // alerts that are not due yet
+  Duration check_after_ = kAlertCheckMin;
   std::deque<Job> jobs_;
   Receiver destination_ = to_;    // with the latest contents of its files
   Steady::time_point resume_at_;  // Retry-After applies to all messages for this receiver

@@ -10,13 +10,25 @@
 #include <string_view>
 #include <vector>
 
+#include "api/alerts.h"
 #include "base/result.h"
 
 namespace syzygy::notify {
 
-enum class Kind : std::uint8_t { kWaits, kLost, kFailed, kIndeterminate, kApplied, kGate, kTest };
-inline constexpr std::array<std::string_view, 7> kKinds = {"waits",   "lost", "failed", "indeterminate",
-                                                           "applied", "gate", "test"};
+enum class Kind : std::uint8_t {
+  kWaits,
+  kLost,
+  kFailed,
+  kIndeterminate,
+  kApplied,
+  kGate,
+  kStuck,
+  kOverdue,
+  kRejected,
+  kTest,
+};
+inline constexpr std::array<std::string_view, 10> kKinds = {"waits", "lost",  "failed",  "indeterminate", "applied",
+                                                            "gate",  "stuck", "overdue", "rejected",      "test"};
 constexpr std::string_view to_string(Kind kind) { return kKinds[static_cast<std::size_t>(kind)]; }
 
 enum class Format : std::uint8_t { kJson, kSlack };
@@ -39,9 +51,10 @@ struct Receiver {
   std::string address;  // as written
   Url url;
   Format format = Format::kJson;
-  std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost, Kind::kFailed, Kind::kIndeterminate, Kind::kGate};
+  std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost,  Kind::kFailed,  Kind::kIndeterminate,
+                             Kind::kGate,  Kind::kStuck, Kind::kOverdue, Kind::kRejected};
   std::vector<std::string> targets = {"*"};
-  Duration waits_longer_than{900'000};
+  Duration waits_longer_than = api::kDefaultPatience;
   std::string secret;  // the signing key; empty: do not sign
   std::string ca;      // PEM; empty: the system's
   // Where `address`, `secret` and `ca` come from; empty: not from a file.
