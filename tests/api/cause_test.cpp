@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "api/regions.h"
 #include "api/service.h"
 #include "base/sha256.h"
 #include "round/codec.h"
@@ -13,6 +14,7 @@ namespace syzygy::api {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -87,6 +89,43 @@ struct Played {
     for (const char* party : {"eu-west", "us-east", "ap-south"}) join(party, plan(step));
     return applied();
   }
+  // A vote of quorum 2 for a release that ships one applied migration and these pending post-deploy ones.
+  Played& vote(const std::string& party, const std::string& name, const std::vector<std::string>& pending,
+               Duration hold = Duration{0}) {
+    round::Join join;
+    join.request = {IncarnationId{party + std::to_string(++sequence)}, 1};
+    join.party = PartyName{party};
+    join.release = ReleaseName{name};
+    join.manifest = round::Manifest{{{StepId{"0001"}, sha256_hex("0001"), Stage::kPreDeploy}}, StepId{}};
+    if (!pending.empty()) join.plan = Plan{record.target, PlanStage::kPostDeploy, false, OnApplierLost::kStop, {}};
+    for (const std::string& id : pending) {
+      join.plan->steps.push_back({StepId{id}, Direction::kUp, Stage::kPostDeploy, sha256_hex(id), true});
+      join.manifest->steps.push_back({StepId{id}, sha256_hex(id), Stage::kPostDeploy});
+    }
+    join.quorum = round::Quorum{2, {}};
+    join.vote_for = 24h;
+    join.hold = hold;
+    join.accepts_prefix = true;
+    join.lease = 5min;
+    join.fresh_round = RoundId{"r" + std::to_string(sequence)};
+    return say(std::move(join));
+  }
+  Played& instance(const std::string& party, const std::string& name, bool ended = false) {
+    round::Attend attend;
+    attend.instance = party + "-" + name;
+    attend.party = PartyName{party};
+    attend.release = ReleaseName{name};
+    attend.ended = ended;
+    return say(std::move(attend));
+  }
+  round::SetGate set_gate() {
+    round::SetGate set;
+    set.request = {IncarnationId{"operator"}, ++sequence};
+    set.actor = "ann";
+    set.reason = "checked";
+    set.known_only = true;
+    return set;
+  }
   Cause cause() const { return cause_of(record); }
   round::SetTarget excuse(const std::string& party) {
     round::SetTarget set;
@@ -106,7 +145,7 @@ TEST(Cause, TheMissingPartyIsNamedByTheRoundBefore) {
   EXPECT_TRUE(p.record.rounds.empty()) << "it has retired";
   p.join("eu-west").join("us-east");
   const Cause cause = p.cause();
-  EXPECT_EQ(cause.text, "Waits for ap-south, which was in the last round and has not come.");
+  EXPECT_EQ(cause.text, "Waiting for ap-south.");
   EXPECT_EQ(cause.attention, Attention::kWaits);
   EXPECT_THAT(cause.missing, ElementsAre(PartyName{"ap-south"}));
   EXPECT_EQ(cause.missing_unnamed, 0U);
@@ -132,7 +171,7 @@ TEST(Cause, AStepIsCalledByItsNameForAsLongAsARoundHoldsIt) {
 TEST(Cause, TheFirstRoundKnowsNobodyWhoIsMissing) {
   Played p;
   p.join("eu-west");
-  EXPECT_EQ(p.cause().text, "Waits for 2 more parties, which have not come.");
+  EXPECT_EQ(p.cause().text, "Waiting for 2 more parties.");
   EXPECT_EQ(p.cause().missing_unnamed, 2U);
   EXPECT_TRUE(p.cause().next.empty());
 }
@@ -142,19 +181,19 @@ TEST(Cause, AnOlderImageIsSaidToBeOne) {
   p.release("0041").later(24h);
   p.join("eu-west").join("us-east").join("ap-south", std::nullopt);
   const Cause cause = p.cause();
-  EXPECT_EQ(cause.text, "ap-south came with nothing pending (it knows up to 0041): an older image?");
+  EXPECT_EQ(cause.text,
+            "ap-south had nothing pending (its newest migration is 0041); it may be running an older image.");
   EXPECT_EQ(cause.attention, Attention::kNeedsSomebody);
-  EXPECT_THAT(cause.counts, ElementsAre("1 came with an older image (knows up to 0041)"));
+  EXPECT_THAT(cause.counts, ElementsAre("1 with an older image (its newest migration is 0041)"));
 }
 
 TEST(Cause, OfTwoPlansTheMajorityComesFirstInBothRounds) {
   Played p;
   p.join("eu-west").join("us-east").join("ap-south", Played::plan("0042", "other"));
   const std::string said = p.cause().text;
-  EXPECT_EQ(
-      said,
-      "Two plans: 2 hold one (eu-west, us-east), 1 holds another (ap-south): step 0042: its text differs. Release "
-      "the same version in all.");
+  EXPECT_EQ(said,
+            "The plans of eu-west, us-east and of ap-south differ: step 0042: its checksum differs. Deploy the same "
+            "migrations in all regions.");
   for (const round::Round& r : p.record.rounds) EXPECT_THAT(cause_of(p.record, r).text, HasSubstr(said));
 }
 
@@ -177,7 +216,7 @@ TEST(Cause, AFailureStaysAndNamesWhoRanIt) {
   for (const char* party : {"eu-west", "us-east", "ap-south"}) p.join(party);
   p.applied(round::RunResult::kFailed, "0042_x.sql:3: relation \"y\" does not exist\nmore of it");
   const std::string said =
-      "Failed at ap-south (host host-ap-south) in step 0042: 0042_x.sql:3: relation \"y\" does not exist.";
+      "Failed in ap-south (host host-ap-south) at step 0042: 0042_x.sql:3: relation \"y\" does not exist.";
   EXPECT_EQ(p.cause().text, said);
   p.later(11min);
   EXPECT_TRUE(p.record.rounds.empty());
@@ -190,14 +229,14 @@ TEST(Cause, AnExpiredRoundKeepsWhoWasMissing) {
   p.release("0041").later(24h);
   p.join("eu-west").join("us-east").later(31min);
   const std::string said =
-      "Given up: eu-west, us-east waited for ap-south in vain. Run the pipelines again when all can come.";
+      "Timed out: eu-west, us-east waited for ap-south. Run the pipelines again when all parties are available.";
   EXPECT_EQ(p.cause().text, said);
   EXPECT_THAT(p.cause().here, ElementsAre(PartyName{"eu-west"}, PartyName{"us-east"}));
   EXPECT_THAT(p.cause().missing, ElementsAre(PartyName{"ap-south"}));
   p.later(24h);
   EXPECT_EQ(p.cause().text, said);
   p.join("eu-west");  // who was awaited then is awaited now
-  EXPECT_EQ(p.cause().text, "Waits for ap-south, us-east, which were in the last round and have not come.");
+  EXPECT_EQ(p.cause().text, "Waiting for ap-south, us-east.");
 }
 
 TEST(Cause, AnIndeterminateRoundNamesWhoRanItAndTheWayOut) {
@@ -219,7 +258,7 @@ TEST(Cause, AnIndeterminateRoundNamesWhoRanItAndTheWayOut) {
   }
   const Cause cause = p.cause();
   ASSERT_EQ(cause.state, round::State::kIndeterminate);
-  EXPECT_THAT(cause.text, HasSubstr("Nobody knows how the run by ap-south (host host-ap-south) ended"));
+  EXPECT_THAT(cause.text, HasSubstr("The outcome of the run by ap-south (host host-ap-south) is unknown"));
   ASSERT_EQ(cause.next.size(), 2U);
   EXPECT_EQ(cause.next[0].command, "syzygy resolve --target orders --attest-stopped --as succeeded --reason \"...\"");
 }
@@ -252,7 +291,7 @@ round::Activity lock_wait(Duration waited) {
 TEST(Cause, ALockWaitIsReadFromItsValues) {
   const Played p = applying("any wording, session 7, attempt 99", lock_wait(9s));
   const Cause cause = p.cause();
-  EXPECT_EQ(cause.text, "eu-west applies 0042 (1 of 1) and waits for a lock that session 651 (psql) holds.");
+  EXPECT_EQ(cause.text, "eu-west is applying 0042 (1 of 1) and is waiting for a lock held by session 651 (psql).");
   EXPECT_EQ(cause.attention, Attention::kWaits);
   EXPECT_EQ(cause.next_attempt_at, p.now + 4s);
   EXPECT_THAT(cause.counts, ElementsAre("attempt 3"));
@@ -295,10 +334,9 @@ TEST(Cause, TheNoteOfTheFirstReleaseNamesTheHolderAndWhatEndsIt) {
       "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 300 s) holds one: ALTER TABLE "
       "users; attempt 7 of 60 in 4000 ms");
   const Cause cause = p.cause();
-  EXPECT_EQ(
-      cause.text,
-      "eu-west applies 0042 (1 of 1) and waits for a lock that session 651 (psql, idle in transaction, for 300 s) "
-      "holds.");
+  EXPECT_EQ(cause.text,
+            "eu-west is applying 0042 (1 of 1) and is waiting for a lock held by session 651 (psql, idle in "
+            "transaction, for 300 s).");
   ASSERT_TRUE(cause.lock);
   EXPECT_EQ(cause.lock->pid, 651);
   EXPECT_EQ(cause.next_attempt_at, p.now + 4s);
@@ -329,12 +367,19 @@ TEST(Cause, WhereAllHaveVotedSomebodyHasToRun) {
   played.say(vote_of("us-east", Stage::kPreDeploy, "")).later(16s);  // whose process has died before it applied
   const Cause cause = cause_of(played.record);
   EXPECT_EQ(cause.attention, Attention::kNeedsSomebody);
-  EXPECT_THAT(cause.text, HasSubstr("run the pipeline of any cluster once more"));
+  EXPECT_THAT(cause.text, HasSubstr("Ready to apply, but no process is waiting"));
   round::Join next = vote_of("us-east", Stage::kPreDeploy, "");
   next.request.incarnation = IncarnationId{"the-next"};
   played.say(next).applied(round::RunResult::kFailed, "column \"email\" does not exist");
   EXPECT_THAT(cause_of(played.record).text, HasSubstr("column \"email\" does not exist"))
       << "the votes stand, and say less";
+}
+
+std::vector<std::string> commands_of(const Cause& cause) {
+  std::vector<std::string> commands;
+  commands.reserve(cause.next.size());
+  for (const NextCommand& next : cause.next) commands.push_back(next.command);
+  return commands;
 }
 
 TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
@@ -350,13 +395,163 @@ TEST(Cause, TheGateSaysWhatRunsAndWhatToType) {
   played.say(stays);
   Cause cause = cause_of(played.record);
   EXPECT_EQ(cause.attention, Attention::kNeedsSomebody) << "eu-west has never reported";
-  EXPECT_THAT(cause.text, HasSubstr("the release gate is shut: 1 instance of v41 in us-east runs"));
-  ASSERT_EQ(cause.next.size(), 2U);
-  EXPECT_EQ(cause.next.front().command, "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"");
+  EXPECT_THAT(cause.text, HasSubstr("The release gate holds 0042: 1 instance of v41 in us-east is running"));
+  EXPECT_THAT(cause.text, HasSubstr("Finish the rollout in us-east"));
+  const std::string inspect = "syzygy presence --target orders";
+  const std::string exempt = "syzygy presence exempt eu-west --for 24h --target orders --reason \"...\"";
+  EXPECT_THAT(commands_of(cause),
+              ElementsAre(inspect, exempt, "syzygy presence compatible v41 --target orders --reason \"...\""));
   played.later(2min);
   cause = cause_of(played.record);
-  EXPECT_EQ(cause.next.front().command, "syzygy presence confirm-gone us-east --target orders --reason \"...\"");
-  EXPECT_EQ(cause.next.back().command, "syzygy presence gate --open --target orders --reason \"...\"");
+  EXPECT_THAT(commands_of(cause),
+              ElementsAre(inspect, "syzygy presence confirm-gone us-east --target orders --reason \"...\"", exempt));
+}
+
+TEST(Cause, ARolloutInProgressOffersOnlyAnInspection) {
+  Played p;
+  p.vote("us-east", "v41", {}).instance("eu-west", "v42").instance("us-east", "v41");
+  p.vote("eu-west", "v42", {"0042"}).vote("us-east", "v42", {"0042"});
+  EXPECT_EQ(p.cause().attention, Attention::kWaits);
+  EXPECT_EQ(p.cause().step, "0042");
+  EXPECT_THAT(commands_of(p.cause()), ElementsAre("syzygy presence --target orders"));
+}
+
+TEST(Cause, RejectedReportsNeedActionButNoOverride) {
+  Played p;
+  p.vote("eu-west", "v42", {"0042"}).say(round::RejectedReport{PartyName{"eu-west"}}).vote("us-east", "v42", {"0042"});
+  EXPECT_EQ(p.cause().attention, Attention::kNeedsSomebody);
+  EXPECT_THAT(p.cause().text, HasSubstr("from eu-west are being rejected"));
+  EXPECT_THAT(commands_of(p.cause()), Not(Contains(HasSubstr("--open"))));
+}
+
+TEST(Cause, AHealthyHoldNeedsNoAction) {
+  Played p;
+  p.instance("eu-west", "v41").instance("us-east", "v41");
+  p.vote("eu-west", "v42", {"0042"}, 2h).vote("us-east", "v42", {"0042"}, 2h).later(1min);
+  p.instance("eu-west", "v41", true).instance("us-east", "v41", true);
+  const Instant ends = p.now + 2h;
+  for (const char* when : {"while the last voter waits", "after it has exited"}) {
+    SCOPED_TRACE(when);
+    const Cause cause = p.cause();
+    EXPECT_EQ(cause.attention, Attention::kWaits);
+    EXPECT_EQ(cause.next_attempt_at, ends);
+    EXPECT_THAT(cause.text, HasSubstr("No action is needed"));
+    EXPECT_TRUE(cause.next.empty());
+    p.later(40min);
+  }
+}
+
+TEST(Cause, AReadyRoundWithoutAProcessAsksForARun) {
+  Played p;
+  p.vote("eu-west", "v43", {"0042", "0043"}, 2h).vote("us-east", "v42", {"0042"}, 2h).later(2h);
+  ASSERT_EQ(p.record.rounds.size(), 2U);
+  EXPECT_THAT(cause_of(p.record, p.record.rounds[0]).text, HasSubstr("Ready to apply up to 0042, but no process"));
+  const Cause cause = p.cause();
+  EXPECT_THAT(cause.text, HasSubstr("Ready to apply, but no process"));
+  EXPECT_EQ(cause.attention, Attention::kNeedsSomebody);
+  EXPECT_FALSE(cause.next_attempt_at);
+}
+
+TEST(Cause, AReplacedVoteIsNotATimeout) {
+  Played p;
+  p.vote("eu-west", "v42", {"0042"}).later(1h).vote("eu-west", "v41", {});
+  for (const char* when : {"while the round lingers", "after it has retired"}) {
+    SCOPED_TRACE(when);
+    const Cause cause = p.cause();
+    EXPECT_EQ(cause.state, round::State::kExpired);
+    EXPECT_EQ(cause.attention, Attention::kQuiet);
+    EXPECT_THAT(cause.text, HasSubstr("Cancelled"));
+    EXPECT_TRUE(cause.next.empty());
+    p.later(1h);
+  }
+}
+
+// "party release step: why" for each row.
+std::vector<std::string> rows_of(const Played& p) {
+  std::vector<std::string> rows;
+  for (const Region& region : regions_of(p.record, p.now)) {
+    std::string row = region.party.value + " " + (region.release.empty() ? "-" : region.release.value);
+    if (!region.blocks_step.empty()) row += " " + region.blocks_step.value + ": " + region.blocks;
+    rows.push_back(std::move(row));
+  }
+  return rows;
+}
+
+TEST(Regions, ThereAreNoneWithoutVotesOrInstances) {
+  Played p;
+  EXPECT_TRUE(rows_of(p.join("eu-west")).empty());
+}
+
+TEST(Regions, ARowHasTheVoteTheInstancesAndWhatTheyBlock) {
+  Played p;
+  p.instance("us-east", "v41").instance("us-east", "v42").instance("eu-west", "v42");
+  p.vote("eu-west", "v42", {"0042"}).vote("us-east", "v42", {"0042"});
+  ASSERT_THAT(rows_of(p), ElementsAre("eu-west v42", "us-east v42 0042: v41 is running"));
+  const Region us = regions_of(p.record, p.now).back();
+  ASSERT_NE(us.ballot, nullptr);
+  EXPECT_EQ(us.ballot->voter.vote_until, p.now + 24h);
+  EXPECT_THAT(us.running, ElementsAre(round::Running{us.party, ReleaseName{"v41"}, 1, 0},
+                                      round::Running{us.party, ReleaseName{"v42"}, 1, 0}));
+  EXPECT_THAT(rows_of(p.later(2min)), ElementsAre("eu-west v42", "us-east v42 0042: v41 may still be running"));
+}
+
+TEST(Regions, AMissingVoteBlocksUntilTheRegionIsExcused) {
+  Played p;
+  p.instance("eu-west", "v42").instance("ap-south", "v42").vote("us-east", "v41", {}).vote("eu-west", "v42", {"0042"});
+  EXPECT_THAT(rows_of(p), ElementsAre("ap-south - 0042: it has not voted", "eu-west v42",
+                                      "us-east v41 0042: its vote does not include it"));
+  p.say(p.excuse("us-east"));
+  ASSERT_THAT(rows_of(p), ElementsAre("ap-south -", "eu-west v42", "us-east v41"));
+  EXPECT_TRUE(regions_of(p.record, p.now).back().excused);
+}
+
+TEST(Regions, ARegionBlocksIfItsInstancesCannotBeSeen) {
+  Played p;
+  p.instance("eu-west", "v42").vote("eu-west", "v42", {"0042"}).vote("us-east", "v42", {"0042"});
+  p.say(round::RejectedReport{PartyName{"eu-west"}});
+  ASSERT_THAT(rows_of(p), ElementsAre("eu-west v42 0042: its sidecar reports are being rejected",
+                                      "us-east v42 0042: no instance has ever reported"));
+  EXPECT_TRUE(regions_of(p.record, p.now).front().rejected);
+}
+
+// Excuses, exempts and forgets `party`, and returns the three refusals' reasons.
+std::vector<std::string> refusals_for(Played& p, const std::string& party) {
+  const auto refusal = [&](round::Command command) {
+    p.say(std::move(command));
+    return p.last.error ? p.last.error->reason : std::string();
+  };
+  std::vector<std::string> reasons{refusal(p.excuse(party))};
+  round::SetGate exempt = p.set_gate();
+  exempt.exempt = PartyName{party};
+  exempt.exempt_for = 2h;
+  reasons.push_back(refusal(exempt));
+  round::SetGate forget = p.set_gate();
+  forget.forget = PartyName{party};
+  reasons.push_back(refusal(forget));
+  return reasons;
+}
+
+TEST(MistypedName, AnUnknownTargetIsRefusedAndNotCreated) {
+  Played p;
+  EXPECT_THAT(refusals_for(p, "ap-south"), ElementsAre("TARGET_UNKNOWN", "TARGET_UNKNOWN", "TARGET_UNKNOWN"));
+  EXPECT_EQ(p.record.revision.value, 0U);
+  EXPECT_TRUE(p.record.answered.empty());
+}
+
+TEST(MistypedName, AnUnknownPartyIsRefused) {
+  Played p;
+  const Revision before = p.release("0041").record.revision;
+  EXPECT_THAT(refusals_for(p, "ap-suoth"), ElementsAre("PARTY_UNKNOWN", "PARTY_UNKNOWN", "PARTY_UNKNOWN"));
+  EXPECT_EQ(p.record.revision, before);
+  EXPECT_THAT(refusals_for(p, "ap-south"), ElementsAre("", "", ""));
+}
+
+TEST(MistypedName, AGateSettingCreatesTheTargetAndSaysSo) {
+  Played p;
+  round::SetGate set = p.set_gate();
+  set.mode = round::GateMode::kWarn;
+  EXPECT_FALSE(p.say(set).last.error);
+  EXPECT_THAT(p.last.notice, HasSubstr("was created"));
 }
 
 TEST(Excuse, ANameThatNeverCameIsRefusedWithTheNearest) {
@@ -366,7 +561,7 @@ TEST(Excuse, ANameThatNeverCameIsRefusedWithTheNearest) {
   ASSERT_TRUE(p.last.error);
   EXPECT_EQ(p.last.error->reason, "PARTY_UNKNOWN");
   EXPECT_EQ(p.last.error->metadata.at("nearest"), "ap-south");
-  EXPECT_THAT(p.last.error->message, HasSubstr("ap-south did"));
+  EXPECT_THAT(p.last.error->message, HasSubstr("the closest name is ap-south"));
   EXPECT_TRUE(p.record.excuses.empty());
   EXPECT_EQ(foremost(p.record)->state, round::State::kGathering) << "nothing was applied";
   round::SetTarget meant = p.excuse("ap-suoth");
@@ -377,6 +572,11 @@ TEST(Excuse, ANameThatNeverCameIsRefusedWithTheNearest) {
 
 TEST(Excuse, WhereNoNameIsKnownNobodyIsMistaken) {
   Played p;
+  round::SetTarget pin;
+  pin.request = {IncarnationId{"pinning"}, 1};
+  pin.change_pin = true;
+  pin.pin = round::Quorum{3, {}};
+  p.say(pin);
   EXPECT_FALSE(p.say(p.excuse("ap-south")).last.error);
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "round/codec.h"
+#include "round/gate.h"
 #include "tests/engine/world.h"
 
 namespace syzygy::api {
@@ -38,6 +39,11 @@ struct World {
                                      const Caller& caller = kFriend) {
     auto answers = inbox<Result<engine::TargetStatePtr>>();
     service.get(caller, target, "", Revision{}, wait, [answers](auto r) { answers->put(std::move(r)); });
+    return answers->wait_for(1).front();
+  }
+  Result<round::Compatibility> check_release(ReleaseQuery query, const Caller& caller = kFriend) {
+    auto answers = inbox<Result<round::Compatibility>>();
+    service.check_release(caller, std::move(query), [answers](auto r) { answers->put(std::move(r)); });
     return answers->wait_for(1).front();
   }
   Result<engine::BarrierAnswer> enter(const std::string& name, std::uint32_t quorum, Duration wait,
@@ -155,6 +161,163 @@ TEST(Service, WhatAnOperatorDoesIsWrittenDownBeforeAndAfter) {
   EXPECT_EQ(w.service.audit_entries(known(access::Role::kAdmin, {"*"}), 0, 0)->entries.size(), 4U);
 }
 
+TEST(Service, AVoteIsAuditedOnlyWhenItChanges) {
+  Notebook notebook;
+  World w(&notebook);
+  const Caller alice = known(access::Role::kParty, {"*"});
+  const auto vote = [&](const std::string& incarnation, const std::string& release) {
+    round::Join command = engine::join_of("orders", "eu", incarnation, 3);
+    command.vote_for = 24h;
+    command.release = ReleaseName{release};
+    EXPECT_EQ(w.submit("orders", command, alice).value().reply.verdict, round::Verdict::kDone);
+  };
+  vote("e1", "v42");
+  vote("e1", "v42");  // a retry of the request
+  vote("e2", "v42");  // a scheduled run
+  vote("e3", "v43");
+  round::Vote withdraw;
+  withdraw.request = {IncarnationId{"e4"}, 1};
+  withdraw.party = PartyName{"eu"};
+  withdraw.withdraw = true;
+  EXPECT_FALSE(w.submit("orders", withdraw, alice).value().reply.error);
+  withdraw.request.sequence = 2;
+  EXPECT_TRUE(w.submit("orders", withdraw, alice).value().reply.error);
+
+  const auto entries = notebook.read(0, 0)->entries;
+  ASSERT_EQ(entries.size(), 3U);
+  for (const access::AuditEntry& entry : entries) {
+    EXPECT_EQ(entry.what, "vote");
+    EXPECT_EQ(entry.identity, "alice");
+    EXPECT_EQ(entry.target, "orders");
+  }
+  EXPECT_EQ(entries[0].detail, "eu votes for release v42");
+  EXPECT_EQ(entries[1].detail, "eu votes for release v43");
+  EXPECT_EQ(entries[2].detail, "eu withdraws its vote");
+}
+
+round::ListedStep listed(const std::string& id, Stage stage, const std::string& edit = "") {
+  return {StepId{id}, sha256_hex(id + edit), stage};
+}
+
+// The history of target "orders" is 0001 (pre-deploy) and 0002 (post-deploy).
+void list_history(World& w) {
+  round::Join visit = engine::join_of("orders", "eu", "lists", 2);
+  visit.plan = std::nullopt;
+  visit.snapshot.emplace().applied = std::vector{listed("0001", Stage::kPreDeploy), listed("0002", Stage::kPostDeploy)};
+  EXPECT_EQ(w.submit("orders", visit).value().reply.verdict, round::Verdict::kNothingPending);
+}
+
+ReleaseQuery query_by_name(const std::string& release) { return {"orders", ReleaseName{release}, std::nullopt, false}; }
+
+ReleaseQuery query_by_steps(std::vector<round::ListedStep> steps) {
+  return {"orders", ReleaseName{}, round::Manifest{std::move(steps), StepId{}}, false};
+}
+
+TEST(CheckRelease, SaysWhatTheDaemonDoesNotKnow) {
+  using Kind = round::Compatibility::Kind;
+  World w;
+  EXPECT_EQ(w.check_release(query_by_name("v41")).error().reason, "TARGET_UNKNOWN");
+  w.submit("orders", engine::join_of("orders", "eu", "e1", 2));
+  EXPECT_EQ(w.check_release(query_by_name("v41")).value().kind, Kind::kUnknownHistory);
+  EXPECT_EQ(w.check_release(query_by_steps({})).value().kind, Kind::kUnknownHistory);
+  list_history(w);
+  EXPECT_EQ(w.check_release(query_by_name("v41")).value().kind, Kind::kUnknownRelease);
+}
+
+TEST(CheckRelease, NamesTheStepThatDecides) {
+  using Kind = round::Compatibility::Kind;
+  World w;
+  list_history(w);
+  const auto expect = [&](std::vector<round::ListedStep> steps, Kind kind, const std::string& id) {
+    const round::Compatibility found = w.check_release(query_by_steps(std::move(steps))).value();
+    EXPECT_EQ(found.kind, kind) << round::describe(found, "it");
+    EXPECT_EQ(found.step.value, id);
+  };
+  const round::ListedStep first = listed("0001", Stage::kPreDeploy);
+  const round::ListedStep second = listed("0002", Stage::kPostDeploy);
+  expect({first, second}, Kind::kCompatible, "");
+  expect({first, second, listed("0003", Stage::kPostDeploy)}, Kind::kCompatible, "");
+  expect({first, second, listed("0003", Stage::kPreDeploy)}, Kind::kNeedsPending, "0003");
+  expect({first}, Kind::kLacksApplied, "0002");
+  expect({listed("0001", Stage::kPreDeploy, "edited"), second}, Kind::kChecksumDiffers, "0001");
+}
+
+TEST(CheckRelease, OnlyACallerThatMayTakePartRecordsTheRelease) {
+  using Kind = round::Compatibility::Kind;
+  World w;
+  list_history(w);
+  const Caller viewer = known(access::Role::kViewer, {"orders"});
+  const Caller party = known(access::Role::kParty, {"orders"});
+  ReleaseQuery query = query_by_steps({listed("0001", Stage::kPreDeploy)});
+  query.release = ReleaseName{"v41"};
+  EXPECT_EQ(w.check_release(query, party).value().kind, Kind::kLacksApplied);
+  query.record = true;
+  EXPECT_EQ(w.check_release(query, viewer).value().kind, Kind::kLacksApplied);
+  EXPECT_EQ(w.check_release(query_by_name("v41"), viewer).value().kind, Kind::kUnknownRelease);
+  EXPECT_EQ(w.check_release(query, party).value().kind, Kind::kLacksApplied);
+  EXPECT_EQ(w.check_release(query_by_name("v41"), viewer).value().kind, Kind::kLacksApplied);
+}
+
+TEST(CheckRelease, RefusesOtherCallersAndInvalidQueries) {
+  World w;
+  EXPECT_EQ(w.check_release(query_by_name("v41"), kStranger).error().reason, "UNAUTHENTICATED");
+  EXPECT_EQ(w.check_release(query_by_name("v41"), known(access::Role::kViewer, {"billing"})).error().reason,
+            "TARGET_FOREIGN");
+  EXPECT_EQ(w.check_release(query_by_name("")).error().metadata.at("field"), "release");
+  EXPECT_EQ(w.check_release(query_by_steps({{StepId{"0001"}, "abc", Stage::kUnknown}})).error().metadata.at("field"),
+            "manifest.steps");
+}
+
+round::Join post_deploy_join(const std::string& party) {
+  round::Join command = engine::join_of("orders", party, party + "-1", 2);
+  command.plan->steps.front().stage = Stage::kPostDeploy;
+  return command;
+}
+
+round::Attend instance_report(const std::string& party) {
+  round::Attend attend;
+  attend.instance = "i-1";
+  attend.party = PartyName{party};
+  attend.release = ReleaseName{"v41"};
+  return attend;
+}
+
+TEST(RejectedReport, FromAKnownPartyClosesTheGate) {
+  for (const Caller& caller :
+       {kStranger, known(access::Role::kViewer, {"*"}), known(access::Role::kParty, {"billing"})}) {
+    World w;
+    w.submit("orders", post_deploy_join("eu"));
+    EXPECT_FALSE(w.submit("orders", instance_report("eu"), caller).has_value());
+    const round::Record record = w.submit("orders", post_deploy_join("us")).value().state->record;
+    EXPECT_TRUE(record.gate.presences.all().empty());
+    ASSERT_EQ(record.rounds.front().state, round::State::kGathering);
+    const round::GateView gate = round::look_at_gate(record, record.rounds.front(), record.now);
+    EXPECT_TRUE(gate.shut);
+    EXPECT_EQ(gate.rejected, std::vector{PartyName{"eu"}});
+  }
+}
+
+TEST(RejectedReport, FromAnUnknownPartyOrAnEndedInstanceChangesNothing) {
+  World w;
+  w.submit("orders", post_deploy_join("eu"));
+  EXPECT_FALSE(w.submit("orders", instance_report("nosuch"), kStranger).has_value());
+  round::Attend ended = instance_report("eu");
+  ended.ended = true;
+  EXPECT_FALSE(w.submit("orders", ended, kStranger).has_value());
+  const round::Record record = w.submit("orders", post_deploy_join("us")).value().state->record;
+  EXPECT_TRUE(record.gate.rejected.empty());
+  EXPECT_EQ(record.rounds.front().state, round::State::kElected);
+}
+
+TEST(RejectedReport, DoesNotCreateATarget) {
+  World w;
+  EXPECT_FALSE(w.submit("nosuch", instance_report("eu"), kStranger).has_value());
+  // Unlike a read, a command is answered only after the earlier commands of its target.
+  const auto after = w.submit("nosuch", round::RegisterRelease{ReleaseName{"v41"}, {}});
+  EXPECT_EQ(after.value().reply.error.value().reason, "TARGET_UNKNOWN");
+  EXPECT_TRUE(w.service.list(kFriend, "", "", 0).value().empty());
+}
+
 TEST(Service, BadInputDoesNotReachTheEngine) {
   World w;
   EXPECT_EQ(w.submit("", engine::join_of("", "eu", "e1", 2)).error().reason, "NAME_INVALID");
@@ -251,23 +414,22 @@ TEST(Service, ABarrierOfOneAndAWaitThatIsCancelled) {
 
 TEST(Summary, TellsWhoIsHereAndWhoIsMissing) {
   World w;
-  EXPECT_EQ(summary(round::Record{}), "Nobody is here.");
+  EXPECT_EQ(summary(round::Record{}), "Idle.");
   w.submit("orders", engine::join_of("orders", "eu-west", "e1", 3));
   w.submit("orders", engine::join_of("orders", "us-east", "u1", 3));
-  EXPECT_EQ(summary(w.get("orders").value()->record),
-            "2 of 3 here: eu-west, us-east. Waits for 1 more party, which has not come.");
+  EXPECT_EQ(summary(w.get("orders").value()->record), "2 of 3 here: eu-west, us-east. Waiting for 1 more party.");
 
   round::Join roster = engine::join_of("billing", "eu-west", "e1", 2);
   roster.quorum = round::Quorum{2, {PartyName{"eu-west"}, PartyName{"us-east"}}};
   w.submit("billing", roster);
-  EXPECT_EQ(summary(w.get("billing").value()->record), "1 of 2 here: eu-west. Waits for us-east, which has not come.");
+  EXPECT_EQ(summary(w.get("billing").value()->record), "1 of 2 here: eu-west. Waiting for us-east.");
 }
 
 TEST(Summary, FollowsARoundToItsEnd) {
   World w;
   w.submit("orders", engine::join_of("orders", "eu-west", "e1", 2));
   const auto elected = w.submit("orders", engine::join_of("orders", "us-east", "u1", 2));
-  EXPECT_EQ(summary(elected->state->record), "us-east is elected and about to apply.");
+  EXPECT_EQ(summary(elected->state->record), "us-east was elected to apply.");
   const round::Round& round = elected->state->record.rounds.front();
   round::Confirm confirm;
   confirm.request = {IncarnationId{"u1"}, 2};
@@ -275,17 +437,17 @@ TEST(Summary, FollowsARoundToItsEnd) {
   confirm.token = round.grant->token;
   confirm.fenced = true;
   confirm.finding.kind = round::Finding::Kind::kWhole;
-  EXPECT_EQ(summary(w.submit("orders", confirm)->state->record), "us-east applies 1 step.");
+  EXPECT_EQ(summary(w.submit("orders", confirm)->state->record), "us-east is applying 1 step.");
   const auto progressed =
       w.submit("orders", round::Progressed{round.id, IncarnationId{"u1"}, confirm.token, 0, StepId{"0001"}, ""});
-  EXPECT_EQ(summary(progressed->state->record), "us-east applies 0001 (1 of 1).");
+  EXPECT_EQ(summary(progressed->state->record), "us-east is applying 0001 (1 of 1).");
   round::Report report;
   report.request = {IncarnationId{"u1"}, 3};
   report.round = round.id;
   report.token = confirm.token;
   report.message = "column exists";
   report.session_ended = true;
-  EXPECT_NE(summary(w.submit("orders", report)->state->record).find("Failed at us-east"), std::string::npos);
+  EXPECT_NE(summary(w.submit("orders", report)->state->record).find("Failed in us-east"), std::string::npos);
 }
 
 TEST(Summary, ManyPartiesAreNotAllNamed) {
@@ -295,8 +457,7 @@ TEST(Summary, ManyPartiesAreNotAllNamed) {
     w.submit("orders", engine::join_of("orders", "p" + n, "i" + n, 20));
   }
   const std::string text = summary(w.get("orders").value()->record);
-  EXPECT_EQ(text,
-            "12 of 20 here: p0, p1, p2, p3, p4, p5, p6, p7 and 4 more. Waits for 8 more parties, which have not come.");
+  EXPECT_EQ(text, "12 of 20 here: p0, p1, p2, p3, p4, p5, p6, p7 and 4 more. Waiting for 8 more parties.");
 }
 
 TEST(Summary, AVisitIsNamed) {
@@ -305,7 +466,7 @@ TEST(Summary, AVisitIsNamed) {
   visit.plan = std::nullopt;
   const auto answer = w.submit("orders", visit);
   EXPECT_EQ(answer->reply.verdict, round::Verdict::kNothingPending);
-  EXPECT_EQ(summary(answer->state->record), "Nobody is here; last came ap-south, with nothing pending.");
+  EXPECT_EQ(summary(answer->state->record), "Idle; the last call, from ap-south, had nothing pending.");
 }
 
 }  // namespace

@@ -88,6 +88,14 @@ round::SetTarget set_target() {
   return c;
 }
 
+round::SetGate set_gate() {
+  round::SetGate c;
+  c.request = request();
+  c.reason = "checked";
+  return c;
+}
+round::Manifest valid_manifest() { return {{{StepId{"0001"}, sha256_hex("0001"), Stage::kPreDeploy}}, StepId{"0001"}}; }
+
 struct Case {
   std::string what;
   std::function<round::Command()> make;
@@ -277,6 +285,25 @@ const std::vector<Case>& cases() {
           "rebinding without a reason", set_target(), [](auto& c) { c.rebind = round::Binding{}; }, "FIELD_MISSING",
           "reason"),
 
+      with<round::SetGate>(
+          "a gate change without a setting", set_gate(), [](auto&) {}, "FIELD_MISSING", "mode"),
+      with<round::SetGate>("resuming", set_gate(), [](auto& c) { c.pause = false; }),
+      with<round::SetGate>("turning expiry off", set_gate(), [](auto& c) { c.expire_after = Duration{0}; }),
+      with<round::SetGate>(
+          "a negative expiry", set_gate(), [](auto& c) { c.expire_after = Duration{-1}; }, "DURATION_INVALID",
+          "expire_after"),
+      with<round::SetGate>("a compatible prefix", set_gate(), [](auto& c) { c.compatible = "report-*"; }),
+      with<round::SetGate>(
+          "every release compatible", set_gate(), [](auto& c) { c.compatible = "*"; }, "FIELD_INVALID", "compatible"),
+      with<round::RegisterRelease>(
+          "a manifest without a release", {ReleaseName{}, valid_manifest()}, [](auto&) {}, "NAME_INVALID", "release"),
+      with<round::RejectedReport>(
+          "a rejection sent by a caller", {PartyName{"eu"}}, [](auto&) {}, "FIELD_INVALID", "command"),
+      with<Join>(
+          "a history with a short checksum", join(),
+          [](Join& c) { c.snapshot->applied = std::vector{round::ListedStep{StepId{"0001"}, "abc", Stage::kUnknown}}; },
+          "FIELD_INVALID", "snapshot.applied.steps"),
+
       with<round::Tick>(
           "a tick", {}, [](auto&) {}, "FIELD_INVALID", "command"),
       with<round::Grace>(
@@ -308,6 +335,37 @@ TEST(Validation, EveryFieldOfEveryCommand) {
   }
 }
 
+// "REASON field", or empty if the manifest is accepted. Every request that carries a manifest must agree.
+std::string manifest_refusal(const std::string& id, const std::string& checksum, const std::string& floor = "") {
+  const round::Manifest manifest{{{StepId{id}, checksum, Stage::kUnknown}}, StepId{floor}};
+  const auto refusal = [](const Result<void>& checked) {
+    return checked ? std::string() : checked.error().reason + " " + checked.error().metadata.at("field");
+  };
+  std::string expected = refusal(check_manifest(manifest));
+  round::Join joining = join();
+  joining.manifest = manifest;
+  for (round::Command command :
+       {round::Command{joining}, round::Command{round::RegisterRelease{ReleaseName{"v42"}, manifest}}}) {
+    EXPECT_EQ(refusal(check(TargetName{"orders"}, command, round::Settings{})), expected);
+  }
+  return expected;
+}
+
+TEST(Validation, Manifests) {
+  EXPECT_TRUE(check_manifest(round::Manifest{}).has_value()) << "an empty directory";
+  EXPECT_EQ(manifest_refusal("0002", sha256_hex("0002"), "0001"), "");
+  EXPECT_EQ(manifest_refusal("0002", "0123456789abcdef"), "");
+  EXPECT_EQ(manifest_refusal("0002", ""), "") << "an unknown checksum";
+  for (const char* checksum : {"0123456789abcde", "0123456789ABCDEF", "0123456789abcdeg"}) {
+    EXPECT_EQ(manifest_refusal("0002", checksum), "FIELD_INVALID manifest.steps") << checksum;
+  }
+  EXPECT_EQ(manifest_refusal("", ""), "NAME_INVALID manifest.steps");
+  for (const std::string& id : {kLong, kEscape, kNotUtf8}) {
+    EXPECT_EQ(manifest_refusal(id, ""), "NAME_INVALID manifest.steps");
+    EXPECT_EQ(manifest_refusal("0002", "", id), "NAME_INVALID manifest.floor");
+  }
+}
+
 TEST(Validation, TheTargetsName) {
   for (const std::string& name : {std::string(), kLong, kEscape, kNotUtf8, std::string("a\0b", 3)}) {
     round::Command command = join();
@@ -325,7 +383,7 @@ TEST(Validation, DefaultsAreFilledIn) {
   EXPECT_EQ(std::get<round::Join>(command).binding->application, "default");
   command = sever();
   ASSERT_TRUE(check(TargetName{"orders"}, command, round::Settings{}).has_value());
-  EXPECT_EQ(std::get<round::SeverRound>(command).actor, "somebody");
+  EXPECT_EQ(std::get<round::SeverRound>(command).actor, "unknown");
 }
 
 TEST(Validation, TextsAreCleanedNotRefused) {
@@ -428,7 +486,7 @@ TEST(Validation, WhoWaitsAtABarrierIsCountedForAsLong) {
 TEST(Validation, ABarriersReasonIsNeverEmpty) {
   barrier::Command command = barrier::Sever{3, PartyName{"eu"}, IncarnationId{"e1"}, ""};
   ASSERT_TRUE(check("orders", command, 0s, barrier::Settings{}).has_value());
-  EXPECT_EQ(std::get<barrier::Sever>(command).reason, "severed by eu");
+  EXPECT_EQ(std::get<barrier::Sever>(command).reason, "aborted by eu");
 }
 
 }  // namespace
