@@ -112,7 +112,7 @@ void Service::submit(const Caller& caller, const std::string& target, round::Com
 
 void Service::note_rejected_report(const std::string& target, const std::string& party) {
   if (!check_target(target) || !check_name("party", party)) return;
-  if (!rejections_.admit(std::chrono::steady_clock::now())) return;
+  if (!rejections_.admit(target + '\n' + party, std::chrono::steady_clock::now())) return;
   engine_.submit(TargetName{target}, round::RejectedReport{PartyName{party}}, [](const auto&) {});
 }
 

@@ -92,10 +92,12 @@ class Service {
   [[nodiscard]] engine::Stats stats() const { return engine_.stats(); }
 
  private:
-  static constexpr std::size_t kRejectionsPerSecond = 50;  // each may cost a read of the store
+  // Per second, because each may cost a read of the store.
+  static constexpr std::size_t kRejectionsMax = 100;
+  static constexpr std::size_t kRejectionsOfPartyMax = 5;
 
   engine::Engine& engine_;
-  RateLimit rejections_{kRejectionsPerSecond};
+  RateLimit rejections_{kRejectionsMax, kRejectionsOfPartyMax};
   Auditor* auditor_;
 };
 
