@@ -2,14 +2,11 @@ syzygy_test(migration_plan_test LINK syzygy_migration_plan
   SOURCES conditions_test.cpp directory_stages_test.cpp formats_test.cpp hidden_characters_test.cpp json_test.cpp like_statements_test.cpp markers_test.cpp meaning_test.cpp newer_syntax_test.cpp placeholders_test.cpp plan_test.cpp source_test.cpp split_test.cpp sqlite_replay_test.cpp
     stage_test.cpp tool_formats_test.cpp)
 target_link_libraries(migration_plan_test PRIVATE pg_query SQLite::SQLite3)
-if(PG_QUERY_LIBRARY MATCHES "\\.a$")
-  target_sources(migration_plan_test PRIVATE parser_printf_test.cpp)
-endif()
 
 syzygy_test(migration_truth_test WHOLE LABELS servers LINK syzygy_migration_stage syzygy_test_support
   SOURCES postgres_truth_test.cpp)
 
-syzygy_test(migration_rules_test LINK syzygy_migration_rules SOURCES rules_test.cpp)
+syzygy_test(migration_rules_test LINK syzygy_migration_rules SOURCES fingerprint_test.cpp rules_test.cpp)
 
 syzygy_test(migration_claims_test WHOLE LABELS servers LINK syzygy_migration_rules syzygy_test_support
   SOURCES claims_test.cpp)

@@ -164,8 +164,8 @@ TEST_F(Formats, GooseThatCannotBeRead) {
     const char* text;
     const char* says;
   } cases[] = {
-      {"SELECT 1;\n-- +goose Up\n", "1_a.sql:1: a statement stands before -- +goose Up"},
-      {"-- +goose Down\nSELECT 1;", "1_a.sql:1: -- +goose down stands before -- +goose Up"},
+      {"SELECT 1;\n-- +goose Up\n", "1_a.sql:1: a statement appears before -- +goose Up"},
+      {"-- +goose Down\nSELECT 1;", "1_a.sql:1: -- +goose down appears before -- +goose Up"},
       {"-- +goose Up\n-- +goose Up\n", "1_a.sql:2: a second -- +goose Up (the first is in line 1)"},
       {"-- +goose Up\n-- +goose Down\n-- +goose Down\n", "1_a.sql:3: a second -- +goose Down"},
       {"-- +goose Up\n-- +goose StatementBegin\nSELECT 1;\n", "1_a.sql:2: -- +goose StatementBegin is never followed"},
@@ -174,8 +174,8 @@ TEST_F(Formats, GooseThatCannotBeRead) {
        "1_a.sql:2: -- +goose StatementBegin is not followed"},
       {"-- +goose Up\n-- +goose ENVSUB ON\nSELECT '${ROLE}';",
        "1_a.sql:3: \"${ROLE}\" (-- +goose ENVSUB ON) is not set"},
-      {"-- +goose Up\n-- +goose Sideways\n", "1_a.sql:2: \"+goose sideways\" is no directive"},
-      {"-- +goose Up\n-- syzygy:down\nSELECT 1;", "1_a.sql:2: -- syzygy:down has no place in goose's format"},
+      {"-- +goose Up\n-- +goose Sideways\n", "1_a.sql:2: \"+goose sideways\" is not a known goose directive"},
+      {"-- +goose Up\n-- syzygy:down\nSELECT 1;", "1_a.sql:2: -- syzygy:down is not allowed in goose's format"},
       {"-- +goose Up\n-- +goose Down\n-- syzygy:depends none", "1_a.sql:3: -- syzygy:depends belongs to the whole"},
       {"-- +goose Up\n-- migrate:down\nSELECT 1;", "is a directive of dbmate"},
   };
@@ -208,11 +208,11 @@ TEST_F(Formats, DbmateThatCannotBeRead) {
     const char* text;
     const char* says;
   } cases[] = {
-      {"SELECT 1;\n-- migrate:up\n", "1_a.sql:1: a statement stands before -- migrate:up"},
-      {"-- migrate:down\nSELECT 1;", "1_a.sql:1: -- migrate:down stands before -- migrate:up"},
+      {"SELECT 1;\n-- migrate:up\n", "1_a.sql:1: a statement appears before -- migrate:up"},
+      {"-- migrate:down\nSELECT 1;", "1_a.sql:1: -- migrate:down appears before -- migrate:up"},
       {"-- migrate:up\n-- migrate:up\n", "1_a.sql:2: a second -- migrate:up (the first is in line 1)"},
       {"-- migrate:up\n-- migrate:down\n-- migrate:down\n", "1_a.sql:3: a second -- migrate:down"},
-      {"-- migrate:up transaction:off\n", "1_a.sql:1: \"transaction:off\" is no option of dbmate"},
+      {"-- migrate:up transaction:off\n", "1_a.sql:1: \"transaction:off\" is not a known dbmate option"},
       {"-- migrate:up\n-- syzygy:down\n", "write -- migrate:down"},
   };
   for (const auto& c : cases) EXPECT_THAT(refusal_of("1_a.sql", c.text), HasSubstr(c.says)) << c.text;
@@ -263,7 +263,7 @@ TEST_F(Formats, FlywaysPlaceholdersAreNotGuessed) {
   write("V1__a.sql.conf", "placeholderReplacement = false");
   EXPECT_EQ(read().size(), 1u);
   write("V1__a.sql.conf", "cherryPick=${x}");
-  EXPECT_THAT(refusal(), AllOf(HasSubstr("V1__a.sql.conf:1"), HasSubstr("no setting that syzygy can follow")));
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("V1__a.sql.conf:1"), HasSubstr("not a supported setting")));
 }
 
 TEST_F(Formats, WhatFlywayShouldNotExecuteIsPassedOver) {
@@ -280,7 +280,7 @@ TEST_F(Formats, WhatFlywayShouldNotExecuteIsPassedOver) {
     write("V2__demo.sql.conf", "shouldExecute=" + rule);
     EXPECT_EQ(read(options).size(), count) << rule;
   }
-  EXPECT_THAT(notes.back(), HasSubstr("V2__demo.sql is passed over: shouldExecute"));
+  EXPECT_THAT(notes.back(), HasSubstr("V2__demo.sql is skipped: disabled by shouldExecute"));
   for (const char* rule : {"${none}==x", "${env}", "${env}==prod && a==a"}) {
     write("V2__demo.sql.conf", std::string("shouldExecute=") + rule);
     EXPECT_THAT(refusal(options), AllOf(HasSubstr("V2__demo.sql.conf:1"), HasSubstr("shouldExecute="))) << rule;
@@ -351,17 +351,17 @@ TEST_F(Formats, AtlasSumIsVerified) {
                                HasSubstr("atlas migrate hash")));
   // The same text with other line ends is another one to Atlas.
   write("20240101_a.sql", "CREATE TABLE a (x int);\r\n");
-  EXPECT_THAT(refusal(), AllOf(HasSubstr("20240101_a.sql has other line ends"), HasSubstr("eol=lf")));
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("20240101_a.sql has different line endings"), HasSubstr("eol=lf")));
   write("20240101_a.sql", kAtlasA);
   EXPECT_THAT(refusal_of("20240103_c.sql", "SELECT 1;"), HasSubstr("20240103_c.sql is not listed here"));
   EXPECT_THAT(refusal_of("20240101_0.sql", "SELECT 1;"), HasSubstr("20240101_0.sql is not listed here"));
   fs::remove(directory_.path() / "20240102_b.sql");
-  EXPECT_THAT(refusal(), AllOf(HasSubstr("atlas.sum:3"), HasSubstr("the directory lacks it")));
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("atlas.sum:3"), HasSubstr("missing from the directory")));
   write("20240102_b.sql", kAtlasB);
   write("atlas.sum", "nonsense\n");
-  EXPECT_THAT(refusal(), HasSubstr("no line of a checksum file"));
+  EXPECT_THAT(refusal(), HasSubstr("not a valid checksum line"));
   write("atlas.sum", std::string("h1:x=\n") + (std::string(kAtlasSum).substr(std::string(kAtlasSum).find('\n') + 1)));
-  EXPECT_THAT(refusal(), HasSubstr("the checksum of the whole directory"));
+  EXPECT_THAT(refusal(), HasSubstr("the directory checksum does not match"));
   fs::remove(directory_.path() / "atlas.sum");
   EXPECT_THAT(refusal({.dialect = Dialect::kPostgres, .format = "atlas"}), HasSubstr("atlas.sum is missing"));
 }
@@ -475,7 +475,7 @@ TEST_F(Formats, WhatItsToolPassesOverIsPassedOverAloud) {
     ASSERT_TRUE(read_directory(directory.path(), options)) << c.format;
     ASSERT_EQ(notes.size(), c.told.size()) << c.format;
     for (std::size_t i = 0; i < notes.size(); ++i) {
-      EXPECT_THAT(notes[i], AllOf(HasSubstr(std::string("/") + c.told[i]), HasSubstr(" is passed over: "))) << c.format;
+      EXPECT_THAT(notes[i], AllOf(HasSubstr(std::string("/") + c.told[i]), HasSubstr(" is skipped: "))) << c.format;
     }
   }
 }

@@ -1,5 +1,5 @@
 // Which statements of a dump are told, and that the others mean the same.
-#include "migration/sql/like_statements.h"
+#include "migration/sql/deduplication.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -33,7 +33,7 @@ TEST(LikeStatements, AMillionRowsAreToldByAFew) {
     const std::string sql = "CREATE TABLE t (a int, b text);\n" + rows(500) + rows(500, "u") + "DROP TABLE u;\n";
     const auto plain = split_statements(dialect, sql, "x.sql");
     ReadStatements read = read_of(dialect, sql);
-    EXPECT_EQ(read.statements.size(), 2 * ReadStatements::kToldMax + 2);
+    EXPECT_EQ(read.statements.size(), 2 * ReadStatements::kKeptMax + 2);
     EXPECT_THAT(read.times, ElementsAre(1, 1, 1, 1, 1, 496, 1, 1, 1, 1, 496, 1));
     auto [whole, meanings] = std::move(read).whole();
     EXPECT_EQ(whole, *plain);

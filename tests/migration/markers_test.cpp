@@ -54,13 +54,14 @@ TEST(Markers, OneThatIsNearlyRightIsAnErrorWithTheRightSpelling) {
       {"-- syzygy:no_transaction", "write -- syzygy:no-transaction"},
       {"-- Syzygy:depends 0002 0003", "write -- syzygy:depends 0002 0003"},
       {"-- Syzygy:ignore DROP_TABLE because x", "write -- syzygy:ignore DROP_TABLE because x"},
-      {"-- Syzygy", "begins with syzygy and is no marker"},
+      {"-- Syzygy", "begins with syzygy but is not a marker"},
       {"-- syzygy runs this by itself", "begin it with another word"},
   };
   for (const auto& c : cases) {
     EXPECT_THAT(refusal(with(c.comment)), AllOf(HasSubstr("1_a.sql:"), HasSubstr(c.write))) << c.comment;
   }
-  EXPECT_THAT(refusal(with("-- Syzygy:down")), HasSubstr("1_a.sql:2: \"-- Syzygy:down\" is nearly a marker"));
+  EXPECT_THAT(refusal(with("-- Syzygy:down")),
+              HasSubstr("1_a.sql:2: \"-- Syzygy:down\" looks like a misspelled marker"));
   EXPECT_THAT(refusal(with("/*\n * syzygy:down\n */")), HasSubstr("1_a.sql:3: "));
 }
 
@@ -103,8 +104,8 @@ TEST(Markers, WaysBackOfOtherToolsAreNeverPassedOver) {
       {"-- --- !Downs", "how Play's evolutions marks"},
       {"-- Down Migration", "a directive of node-pg-migrate"},
       {"---- create above / drop below ----", "a directive of tern"},
-      {"-- Down", "look like a way back"},
-      {"-- === DOWN ===", "look like a way back"},
+      {"-- Down", "look like a down migration"},
+      {"-- === DOWN ===", "look like a down migration"},
   };
   for (const auto& c : cases) {
     EXPECT_THAT(refusal(with(c.comment)), AllOf(HasSubstr("1_a.sql:2: "), HasSubstr(c.says))) << c.comment;

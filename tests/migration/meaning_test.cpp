@@ -10,7 +10,7 @@
 #include "migration/schema/search_path.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/meanings.h"
-#include "migration/stage/judge.h"
+#include "migration/stage/classifier.h"
 #include "tests/migration/temporary_directory.h"
 
 namespace syzygy {
@@ -22,12 +22,12 @@ std::string say(Dialect dialect, const char* sql) {
   std::string said;
   const std::vector<Meaning> meaning{read_meaning(dialect, sql)};
   Schema schema;
-  const JudgedStatement judged = judge(meaning, false, Stage::kPostDeploy, schema).front();
+  const ClassifiedStatement judged = classify(meaning, false, Stage::kPostDeploy, schema).front();
   for (std::size_t i = 0; i < judged.actions.size(); ++i) {
     const Action& action = meaning.front().actions[i];
-    const Judgement& judgement = judged.actions[i].judgement;
-    said += (said.empty() ? "" : " | ") + std::string(kVerdicts[static_cast<int>(judgement.verdict)]) + ": " +
-            judgement.why + (action.on.name.empty() ? "" : " [on " + describe(action.on) + "]") +
+    const Classification& classification = judged.actions[i].classification;
+    said += (said.empty() ? "" : " | ") + std::string(kVerdicts[static_cast<int>(classification.verdict)]) + ": " +
+            classification.why + (action.on.name.empty() ? "" : " [on " + describe(action.on) + "]") +
             (action.type.empty() ? "" : " [" + action.type + "]");
   }
   return said;
@@ -40,12 +40,14 @@ struct Said {
 
 // What later versions brought and 15 has no way to write is called by its name, and a mistake is not.
 TEST(Meaning, NewerSyntaxIsNamed) {
-  const auto note = [](std::string_view sql) { return read_meaning(Dialect::kPostgres, sql).actions.front().note; };
+  const auto note = [](std::string_view sql) {
+    return describe_detail(read_meaning(Dialect::kPostgres, sql).actions.front());
+  };
   const std::pair<const char*, const char*> newer[] = {
       {"ALTER TABLE t MERGE PARTITIONS (a, b) INTO c", "MERGE PARTITIONS, which came with PostgreSQL 19"}};
   for (const auto& [sql, says] : newer) {
     EXPECT_THAT(note(sql), testing::HasSubstr(says)) << sql;
-    EXPECT_THAT(note(sql), testing::HasSubstr("nothing can be said of it")) << sql;
+    EXPECT_THAT(note(sql), testing::HasSubstr("it cannot be analysed")) << sql;
   }
   for (const char* mistake :
        {"MERGE INTO t USING u ON t.id = u.id WHEN MATCHED THEN DELET", "CREATE TABLE t (a text STORGE EXTERNAL)",
@@ -56,7 +58,7 @@ TEST(Meaning, NewerSyntaxIsNamed) {
 }
 
 TEST(PostgresMeaning, NamesWhatItActsOn) {
-  constexpr const char* kNeutral = "neutral: changes nothing that code could notice";
+  constexpr const char* kNeutral = "neutral: has no effect on running code";
   const Said cases[] = {
       {"ALTER INDEX s.i RENAME TO j", "post: renames index s.i to j"},
       {"ALTER VIEW v RENAME COLUMN a TO b", "post: renames column a of view v to b"},
@@ -111,19 +113,18 @@ TEST(PostgresMeaning, NamesWhatItActsOn) {
        "column "
        "e of table t [s.mood]"},
       {"ALTER TABLE t ALTER c TYPE timestamptz USING c AT TIME ZONE 'UTC'",
-       "ambiguous: changes the type of column c of table t to timestamptz with USING, and what that does to the values "
-       "cannot be told [timestamptz]"},
+       "ambiguous: changes the type of column c of table t to timestamptz with USING, whose effect on the values is "
+       "unknown [timestamptz]"},
       {"ALTER TABLE t ADD CONSTRAINT p PRIMARY KEY (a)", "post: adds a primary key to table t, which is in use"},
       {"ALTER TABLE t DROP CONSTRAINT p", "post: drops constraint p of table t"},
       {"ALTER VIEW v ALTER COLUMN c SET DEFAULT 1", "pre: sets a default of column c of view v"},
       {"WITH a AS (INSERT INTO t VALUES (1) RETURNING *) UPDATE u SET a = 1",
-       "ambiguous: updates rows of table u, a backfill, and which code needs it cannot be told | ambiguous: inserts "
-       "rows "
-       "into table t, and which code needs them cannot be told"},
-      {"EXPLAIN ANALYZE DELETE FROM t", "ambiguous: deletes rows of table t, and which code needs them cannot be told"},
-      {"SELECT public.now()", "ambiguous: calls the function now, and what it does cannot be told"},
-      {"CALL s.p(1)", "ambiguous: calls p, and what it does cannot be told"},
-      {"REVOKE a FROM b", "post: revokes rights [on role a]"},
+       "ambiguous: updates rows of table u (a backfill), which old or new code may depend on | ambiguous: inserts rows "
+       "into table t, which old or new code may depend on"},
+      {"EXPLAIN ANALYZE DELETE FROM t", "ambiguous: deletes rows of table t, which old or new code may depend on"},
+      {"SELECT public.now()", "ambiguous: calls the function now, whose effects are unknown"},
+      {"CALL s.p(1)", "ambiguous: calls p, whose effects are unknown"},
+      {"REVOKE a FROM b", "post: revokes privileges [on role a]"},
       {"EXPLAIN DELETE FROM t", kNeutral},
       {"COPY (SELECT 1) TO '/x'", kNeutral},
       {"SELECT count(*), pg_catalog.now() FROM t", kNeutral},
@@ -136,7 +137,7 @@ TEST(PostgresMeaning, NamesWhatItActsOn) {
 
 TEST(SqliteMeaning, NamesWhatItActsOn) {
   constexpr const char* kUnknown = "ambiguous: is not understood as a statement of SQLite";
-  constexpr const char* kNeutral = "neutral: changes nothing that code could notice";
+  constexpr const char* kNeutral = "neutral: has no effect on running code";
   const Said cases[] = {
       {"CREATE TABLE IF NOT EXISTS \"Main\".\"T\" (a)", "pre: creates table main.t"},
       {"CREATE TEMP TABLE x AS SELECT 1", "neutral: creates a temporary table"},
@@ -152,9 +153,9 @@ TEST(SqliteMeaning, NamesWhatItActsOn) {
       {"ALTER TABLE t ADD COLUMN c", "pre: adds column c of table t"},
       {"DROP VIEW IF EXISTS main.v", "post: drops view main.v"},
       {"WITH RECURSIVE x(n) AS (VALUES(1) UNION SELECT n+1 FROM x) INSERT INTO t SELECT n FROM x",
-       "ambiguous: inserts rows into table t, and which code needs them cannot be told"},
+       "ambiguous: inserts rows into table t, which old or new code may depend on"},
       {"DELETE FROM t WHERE a IN (SELECT 1)",
-       "ambiguous: deletes rows of table t, and which code needs them cannot be told"},
+       "ambiguous: deletes rows of table t, which old or new code may depend on"},
       {"EXPLAIN QUERY PLAN DELETE FROM t", kNeutral},
       {"PRAGMA user_version = 3", kNeutral},
       {"DROP", kUnknown},
@@ -169,7 +170,7 @@ TEST(Judge, TakesNoNameForAnother) {
     std::vector<Meaning> meanings{read_meaning(dialect, first), read_meaning(dialect, second)};
     Schema schema;
     qualify(dialect, meanings, schema);
-    return judge(meanings, false, Stage::kPostDeploy, schema).back().whole.verdict;
+    return classify(meanings, false, Stage::kPostDeploy, schema).back().whole.verdict;
   };
   const auto postgres = [&](const char* first, const char* second) { return after(Dialect::kPostgres, first, second); };
   EXPECT_EQ(postgres("CREATE TABLE t ()", "ALTER TABLE t DROP c"), Verdict::kPreDeploy);

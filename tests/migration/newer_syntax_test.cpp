@@ -100,7 +100,7 @@ TEST(NewerSyntax, IsReadAsWhatItDoes) {
     const Meaning meaning = read_meaning(Dialect::kPostgres, statement);
     ASSERT_FALSE(meaning.actions.empty()) << statement;
     EXPECT_EQ(static_cast<int>(meaning.actions.front().kind), static_cast<int>(kind))
-        << statement << ": " << meaning.actions.front().note;
+        << statement << ": " << describe_detail(meaning.actions.front());
   }
 }
 
@@ -116,8 +116,8 @@ TEST(NewerSyntax, KeepsWhatMatters) {
   const Meaning two =
       read_meaning(Dialect::kPostgres, "ALTER TABLE t ALTER a SET DEFAULT 1, ALTER g SET EXPRESSION AS (f(a, 2) * 3)");
   ASSERT_EQ(two.actions.size(), 2U);
-  EXPECT_EQ(two.actions[0].note, "");
-  EXPECT_EQ(two.actions[1].note, "SET EXPRESSION");
+  EXPECT_EQ(two.actions[0].detail, ActionDetail::kNone);
+  EXPECT_EQ(two.actions[1].detail, ActionDetail::kSetExpression);
   EXPECT_EQ(two.actions[1].part, "g");
 }
 
@@ -131,7 +131,7 @@ TEST(NewerSyntax, IsNamedWhereNothingCanBeSaidOfIt) {
         "INSERT INTO t VALUES (1) ON CONFLICT (a) DO SELECT RETURNING *"}) {
     const Action action = read_meaning(Dialect::kPostgres, newer).actions.front();
     EXPECT_EQ(static_cast<int>(action.kind), static_cast<int>(A::kUnknown)) << newer;
-    EXPECT_EQ(action.new_name, "PostgreSQL 19") << newer << ": " << action.note;
+    EXPECT_EQ(action.new_name, "PostgreSQL 19") << newer << ": " << describe_detail(action);
   }
 }
 

@@ -103,7 +103,7 @@ TEST(TernTemplates, WhatNeedsNoProgramIsFilledIn) {
                                                         {"{{ env \"NONE\" }}", "not set"},
                                                         {"{{ template \"none.sql\" . }}", "no folder"},
                                                         {"{{ template \"shared/bad.sql\" . }}", "{{ if }}"},
-                                                        {"{{ template \"shared/round.sql\" . }}", "holds itself"},
+                                                        {"{{ template \"shared/round.sql\" . }}", "includes itself"},
                                                         {"SELECT {{", "never ends"}}) {
     const auto refused = fill_tern(text, data);
     ASSERT_FALSE(refused) << text;

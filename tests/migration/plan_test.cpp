@@ -181,7 +181,7 @@ TEST(MigrationPlan, PreDeployThatDependsOnOneLeftOutIsAmbiguous) {
   EXPECT_THAT(
       error.message,
       AllOf(HasSubstr("2 (pre_deploy, inferred: creates table a (m/2_x.sql:1:1))"),
-            HasSubstr("1 (post_deploy, inferred: drops column y of table a (m/1_x.sql:1:1)) (both name table a)"),
+            HasSubstr("1 (post_deploy, inferred: drops column y of table a (m/1_x.sql:1:1)) (both use table a)"),
             HasSubstr("--pre-deploy"), HasSubstr("-- syzygy:depends"), HasSubstr("-- syzygy:stage"),
             HasSubstr("--to 1")));
 }
@@ -290,7 +290,7 @@ TEST(MigrationPlan, BrokenSqlIsToldAsThat) {
         make_plan({migration("1", "CREATE TABLE a ();\n<<<<<<< HEAD\nDROP TABLE a;")}, {}, request(stage));
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().reason, "SQL_BROKEN");
-    EXPECT_THAT(refused.error().message, AllOf(HasSubstr("m/1_x.sql:2:1: broken SQL"),
+    EXPECT_THAT(refused.error().message, AllOf(HasSubstr("m/1_x.sql:2:1: invalid SQL"),
                                                HasSubstr("syntax error at or near \"<<"), Not(HasSubstr("stage"))));
   }
   EXPECT_TRUE(make_plan({migration("1", "-- syzygy:ignore not-understood because the server is newer\nFROBNICATE a")},
@@ -303,7 +303,7 @@ TEST(MigrationPlan, AnAppliedFileThatWasRenumberedIsKnownAgain) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().reason, "STEP_RENUMBERED");
   EXPECT_THAT(refused.error().message,
-              AllOf(HasSubstr("under the number 0001"), HasSubstr("mv m/0002_x.sql m/0001_x.sql")));
+              AllOf(HasSubstr("already applied as migration 0001"), HasSubstr("mv m/0002_x.sql m/0001_x.sql")));
   EXPECT_TRUE(make_plan(now, {{StepId{"0001"}, sha256_hex(kDropOfA), Stage::kPreDeploy}}, request()));
 }
 
@@ -312,8 +312,8 @@ TEST(MigrationPlan, ARenumberedFileIsKnownAlsoWhereAnotherHasItsNumber) {
   const std::vector<Migration> now = {migration("0001", kDrop), migration("0002", kAdd)};
   const auto error = refusal(now, {{StepId{"0001"}, sha256_hex(kAdd), Stage::kPreDeploy}}, request());
   EXPECT_EQ(error.reason, "STEP_RENUMBERED");
-  EXPECT_THAT(error.message,
-              AllOf(HasSubstr("applied as migration 0001 is m/0002_x.sql now"), HasSubstr("m/0001_x.sql")));
+  EXPECT_THAT(error.message, AllOf(HasSubstr("applied as migration 0001 has been renumbered to m/0002_x.sql"),
+                                   HasSubstr("m/0001_x.sql")));
   const std::vector<Migration> alike = {migration("0001", kDrop), migration("0002", kAdd)};
   const auto both =
       refusal(alike, {{StepId{"0001"}, sha256_hex(kAdd), Stage::kPreDeploy}, applied(alike[1])}, request());
@@ -352,7 +352,7 @@ TEST(MigrationPlan, AChangedFileThatWasAppliedIsRefused) {
   const auto error = refusal(all, history, request());
   EXPECT_EQ(error.reason, "STEP_CHANGED");
   EXPECT_THAT(error.message, AllOf(HasSubstr("m/0001_x.sql"), HasSubstr("syzygy history accept 0001 --reason"),
-                                   HasSubstr("the same holds for 0002")));
+                                   HasSubstr("also changed: 0002")));
   history[0].content = history[1].content = "";  // adopted: not known
   EXPECT_THAT(ids(plan(all, history, request())), IsEmpty());
 }
@@ -362,7 +362,8 @@ TEST(MigrationPlan, PendingBelowTheHighestAppliedIsRefused) {
   const std::vector history{applied(all[0]), applied(all[2])};
   const auto error = refusal(all, history, request());
   EXPECT_EQ(error.reason, "OUT_OF_ORDER");
-  EXPECT_THAT(error.message, AllOf(HasSubstr("m/2_x.sql"), HasSubstr("below 3"), HasSubstr("--allow-out-of-order")));
+  EXPECT_THAT(error.message,
+              AllOf(HasSubstr("m/2_x.sql"), HasSubstr("later migration 3"), HasSubstr("--allow-out-of-order")));
   PlanRequest late = request();
   late.allow_out_of_order = true;
   EXPECT_THAT(ids(plan(all, history, late)), ElementsAre("2"));
@@ -518,7 +519,7 @@ TEST(RevertPlan, WhatTheDirectoryLacksCannotBeReverted) {
   const std::vector all{migration("1", kAdd)};
   const auto error = refusal(all, {applied(all[0]), applied(migration("2", kAdd))}, revert_to("zero"));
   EXPECT_EQ(error.reason, "REVERT_NOT_IN_DIRECTORY");
-  EXPECT_THAT(error.message, AllOf(HasSubstr("migration 2"), HasSubstr("release that has it")));
+  EXPECT_THAT(error.message, AllOf(HasSubstr("migration 2"), HasSubstr("release that contains it")));
 }
 
 TEST(RevertPlan, UsesTheIdThatTheHistoryHolds) {
@@ -579,13 +580,13 @@ std::string tie(const std::string& earlier, const std::string& later, Dialect di
 
 TEST(Dependencies, WhoNamesTheSameRelation) {
   EXPECT_EQ(tie("DROP TABLE a", "CREATE TABLE b (x int)"), "");
-  EXPECT_EQ(tie("DROP TABLE a", "CREATE TABLE b (x int REFERENCES a)"), "both name table a");
-  EXPECT_EQ(tie("DROP TABLE a", "CREATE VIEW v AS SELECT * FROM b, (SELECT 1 FROM a) s"), "both name table a");
-  EXPECT_EQ(tie("DROP TABLE a", "INSERT INTO b SELECT * FROM a"), "both name table a");
-  EXPECT_EQ(tie("CREATE INDEX i ON a (x)", "DROP INDEX i"), "both name index i");
-  EXPECT_EQ(tie("ALTER TABLE a RENAME TO b", "ALTER TABLE b ADD y int"), "both name table b");
+  EXPECT_EQ(tie("DROP TABLE a", "CREATE TABLE b (x int REFERENCES a)"), "both use table a");
+  EXPECT_EQ(tie("DROP TABLE a", "CREATE VIEW v AS SELECT * FROM b, (SELECT 1 FROM a) s"), "both use table a");
+  EXPECT_EQ(tie("DROP TABLE a", "INSERT INTO b SELECT * FROM a"), "both use table a");
+  EXPECT_EQ(tie("CREATE INDEX i ON a (x)", "DROP INDEX i"), "both use index i");
+  EXPECT_EQ(tie("ALTER TABLE a RENAME TO b", "ALTER TABLE b ADD y int"), "both use table b");
   EXPECT_EQ(tie("DROP TABLE s.a", "ALTER TABLE t.a ADD y int"), "");  // in two schemas
-  EXPECT_EQ(tie("DROP TABLE s.a", "ALTER TABLE a ADD y int"), "both name table s.a");
+  EXPECT_EQ(tie("DROP TABLE s.a", "ALTER TABLE a ADD y int"), "both use table s.a");
   EXPECT_EQ(tie("WITH a AS (SELECT 1) SELECT * FROM a", "CREATE TABLE a (x int)"), "");  // a name of its own
   EXPECT_EQ(tie("CREATE TEMP TABLE a (x int)", "CREATE TABLE b (x int)"), "");
 }
@@ -593,9 +594,9 @@ TEST(Dependencies, WhoNamesTheSameRelation) {
 TEST(Dependencies, WhoChangesATypeOrFunctionThatTheOtherNames) {
   EXPECT_EQ(tie("ALTER TABLE a ADD x text DEFAULT now()", "ALTER TABLE b ADD x text DEFAULT now()"), "");
   EXPECT_EQ(tie("ALTER TABLE a ADD x mood", "ALTER TABLE b ADD x mood"), "");  // used by both, changed by none
-  EXPECT_EQ(tie("ALTER TYPE mood RENAME VALUE 'a' TO 'b'", "ALTER TABLE b ADD x mood"), "both name type mood");
-  EXPECT_EQ(tie("ALTER TABLE b ADD x mood", "ALTER TYPE mood ADD VALUE 'c'"), "both name type mood");
-  EXPECT_EQ(tie("DROP FUNCTION f()", "ALTER TABLE b ADD x int DEFAULT f()"), "both name function f");
+  EXPECT_EQ(tie("ALTER TYPE mood RENAME VALUE 'a' TO 'b'", "ALTER TABLE b ADD x mood"), "both use type mood");
+  EXPECT_EQ(tie("ALTER TABLE b ADD x mood", "ALTER TYPE mood ADD VALUE 'c'"), "both use type mood");
+  EXPECT_EQ(tie("DROP FUNCTION f()", "ALTER TABLE b ADD x int DEFAULT f()"), "both use function f");
 }
 
 TEST(Dependencies, WhatCannotBeToldBelongsToEverything) {
@@ -606,8 +607,8 @@ TEST(Dependencies, WhatCannotBeToldBelongsToEverything) {
 
 TEST(Dependencies, OnSqliteAnyWordMayBeATable) {
   EXPECT_EQ(tie("DROP TABLE a", "CREATE TABLE b (x int)", Dialect::kSqlite), "");
-  EXPECT_THAT(tie("DROP TABLE a", "CREATE VIEW v AS SELECT * FROM \"A\"", Dialect::kSqlite), HasSubstr("both name"));
-  EXPECT_THAT(tie("CREATE VIEW v AS SELECT * FROM a", "ALTER TABLE a ADD x", Dialect::kSqlite), HasSubstr("both name"));
+  EXPECT_THAT(tie("DROP TABLE a", "CREATE VIEW v AS SELECT * FROM \"A\"", Dialect::kSqlite), HasSubstr("both use"));
+  EXPECT_THAT(tie("CREATE VIEW v AS SELECT * FROM a", "ALTER TABLE a ADD x", Dialect::kSqlite), HasSubstr("both use"));
 }
 
 TEST(Dependencies, GoThroughOthersAndNameBothEnds) {

@@ -75,8 +75,8 @@ Verdict verdict(const char* change) {
   Schema known;
   replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, kSchema, ""), known);
   const std::vector<Meaning> migration{read_meaning(Dialect::kPostgres, change)};
-  const Verdict verdict = judge(migration, false, Stage::kPostDeploy, known).front().whole.verdict;
-  EXPECT_EQ(judge(migration, false, Stage::kPostDeploy, unknown).front().whole.verdict, verdict) << change;
+  const Verdict verdict = classify(migration, false, Stage::kPostDeploy, known).front().whole.verdict;
+  EXPECT_EQ(classify(migration, false, Stage::kPostDeploy, unknown).front().whole.verdict, verdict) << change;
   return verdict;
 }
 

@@ -14,7 +14,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "tests/migration/temporary_directory.h"
@@ -126,11 +126,11 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
   EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT a FROM t LIMIT 1; ALTER TABLE t DROP a"),
               HasSubstr("would copy column a"));
   EXPECT_THAT(split_of("", "SELECT set_config('a.b', '', false), nextval('q'); DROP TABLE t" + more),
-              HasSubstr("must move only once"));
+              HasSubstr("must happen only once"));
   EXPECT_THAT(split_of("", "CREATE TABLE z AS SELECT u.* FROM u WHERE EXISTS (SELECT * FROM t); ALTER TABLE t DROP a"),
               HasSubstr("would read table t"));
   EXPECT_THAT(split_of("", "DROP TABLE t; GRANT SELECT ON ALL TABLES IN SCHEMA public TO r"),
-              HasSubstr("would be open"));
+              HasSubstr("access would be wider"));
   const std::string view = "CREATE VIEW v AS SELECT a FROM t";
   EXPECT_THAT(split_of(view, "DROP VIEW v; ALTER TABLE t ALTER a TYPE bigint;" + view),
               HasSubstr("the view would be missing"));
@@ -139,7 +139,7 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
                        "k::text::e; DROP TYPE f"),
               HasSubstr("would still need that type"));
   EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b DROP NOT NULL; ALTER TABLE t ALTER b SET NOT NULL"),
-              HasSubstr("leave out both"));
+              HasSubstr("remove both"));
   EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b SET NOT NULL"), HasSubstr("none has a safer form"));
 }
 
@@ -361,7 +361,7 @@ TEST(Split, WhatIsDroppedAndCreatedAnewStaysTogether) {
   const auto unsaid = split_migration(migration_of(text), Schema(), options);
   ASSERT_FALSE(unsaid);
   EXPECT_EQ(unsaid.error().reason, "SPLIT_STAGE_NEEDED");
-  EXPECT_THAT(unsaid.error().message, HasSubstr("drops view v and creates it anew"));
+  EXPECT_THAT(unsaid.error().message, HasSubstr("drops view v and recreates it"));
   options.unclear = Stage::kPreDeploy;
   const auto before = split_migration(migration_of(text), Schema(), options);
   ASSERT_TRUE(before) << before.error().message;
@@ -411,7 +411,7 @@ TEST(Split, ADroppedViewIsDroppedBeforeWhatItRead) {
       split_migration(migration_of("DROP VIEW v;\nALTER TABLE t ALTER a TYPE text;\n"), Schema(), options);
   ASSERT_FALSE(split);
   EXPECT_EQ(split.error().reason, "SPLIT_ORDER");
-  EXPECT_THAT(split.error().message, HasSubstr("may need that the view is gone"));
+  EXPECT_THAT(split.error().message, HasSubstr("may require the view to be dropped first"));
   const auto other = split_migration(migration_of("DROP VIEW v;\nALTER TABLE t ADD b text;\n"), Schema(), {});
   ASSERT_TRUE(other) << other.error().message;
   EXPECT_EQ(other->parts.size(), 2U);
@@ -518,7 +518,7 @@ TEST(Split, AChangeOfTypeThatBuildsIndexesIsRefused) {
   const auto split = split_last({"CREATE TABLE t (a varchar(9));\n", "CREATE INDEX i ON t (a) WHERE a > '';\n",
                                  "ALTER TABLE t ALTER a TYPE text;\n"});
   ASSERT_FALSE(split);
-  EXPECT_THAT(split.error().message, HasSubstr("Recipe: drop them in a migration before it"));
+  EXPECT_THAT(split.error().message, HasSubstr("Recipe: drop them in an earlier migration"));
 }
 
 // The name is free only once the old one is gone.
@@ -628,7 +628,7 @@ TEST(StagedWrite, OverwritesNothingThatItWasNotTold) {
   directory.write("0002_b.sql", "mine");
   const auto written = write_staged(directory.path(), {{"0001_a.sql", "x", false}, {"0002_b.sql", "y", false}});
   ASSERT_FALSE(written);
-  EXPECT_THAT(written.error().message, HasSubstr("0002_b.sql exists already"));
+  EXPECT_THAT(written.error().message, HasSubstr("0002_b.sql already exists"));
   EXPECT_EQ(bytes_of(directory.path() / "0002_b.sql"), "mine");
   EXPECT_FALSE(std::filesystem::exists(directory.path() / "0001_a.sql"));
   EXPECT_FALSE(std::filesystem::exists(directory.path() / kInterruptedSplit));

@@ -11,9 +11,9 @@
 
 #include "base/sha256.h"
 #include "migration/rules/linter.h"
-#include "migration/rules/own_words.h"
 #include "migration/rules/page.h"
 #include "migration/rules/rule.h"
+#include "migration/rules/tool_syntax.h"
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 
@@ -215,9 +215,9 @@ TEST(Rules, SafeFormsKeepTheClause) {
                     "customers (id) ON DELETE CASCADE, ADD y int",
                     "foreign-key-scan"),
             "ALTER TABLE orders ADD CONSTRAINT f FOREIGN KEY (customer_id) REFERENCES customers (id) ON DELETE CASCADE "
-            "NOT VALID;\n-- in a transaction of its own\nALTER TABLE orders VALIDATE CONSTRAINT f;");
+            "NOT VALID;\n-- in a separate transaction\nALTER TABLE orders VALIDATE CONSTRAINT f;");
   EXPECT_EQ(safe_of("ALTER TABLE orders ADD CHECK (note IN ('a', 'b'))", "check-scan"),
-            "ALTER TABLE orders ADD CHECK (note IN ('a', 'b')) NOT VALID;\n-- in a transaction of its own\nALTER TABLE "
+            "ALTER TABLE orders ADD CHECK (note IN ('a', 'b')) NOT VALID;\n-- in a separate transaction\nALTER TABLE "
             "orders VALIDATE CONSTRAINT orders_note_check;");
   // In a body the statement is another one.
   EXPECT_THAT(safe_of("DO $$ BEGIN CREATE INDEX i ON orders (note); END $$", "create-index"),
@@ -269,7 +269,7 @@ TEST(OwnWords, AreThoseOfTheDirectorysTool) {
   EXPECT_EQ(in_words_of("goose", refusal), "write -- +goose NO TRANSACTION into the file, best alone");
   EXPECT_EQ(in_words_of("flyway", refusal),
             "write executeInTransaction=false into NAME.sql.conf beside the file, best alone");
-  EXPECT_EQ(in_words_of("dbmate", refusal), "write transaction:false behind -- migrate:up, best alone");
+  EXPECT_EQ(in_words_of("dbmate", refusal), "write transaction:false after -- migrate:up, best alone");
 }
 
 TEST(Lint, ADropAfterItsPreludeIsNoError) {

@@ -140,8 +140,7 @@ TEST_F(Source, DependsNamesEarlierOnes) {
   write("0002_b.sql", "-- syzygy:depends 0003");
   EXPECT_THAT(refusal().message, HasSubstr("does not come before it"));
   write("0002_b.sql", "-- syzygy:depends 7");
-  EXPECT_THAT(refusal().message,
-              AllOf(HasSubstr("0002_b.sql"), HasSubstr("names 7, which this directory does not hold")));
+  EXPECT_THAT(refusal().message, AllOf(HasSubstr("0002_b.sql"), HasSubstr("names 7, which is not in this directory")));
 }
 
 TEST_F(Source, BadMarkersNameFileAndLine) {
@@ -150,9 +149,9 @@ TEST_F(Source, BadMarkersNameFileAndLine) {
     const char* says;
   } cases[] = {
       {"\n-- syzygy:stge pre_deploy",
-       "1_a.sql:2: unknown marker \"syzygy:stge\"; write -- syzygy:stage pre_deploy; known are"},
-      {"-- syzygy:stage later", "\"later\" is no stage"},
-      {"-- syzygy:stage", "is no stage"},
+       "1_a.sql:2: unknown marker \"syzygy:stge\"; write -- syzygy:stage pre_deploy; the markers are"},
+      {"-- syzygy:stage later", "\"later\" is not a stage"},
+      {"-- syzygy:stage", "is not a stage"},
       {"-- syzygy:stage pre_deploy\n-- syzygy:stage post_deploy", "1_a.sql:2: a second -- syzygy:stage"},
       {"-- syzygy:no-transaction please", "takes no value"},
       {"-- syzygy:depends", "needs the ids"},
@@ -234,15 +233,15 @@ TEST_F(Source, NamesThatCannotBeRight) {
     std::vector<const char*> names;
     const char* says;
   } cases[] = {
-      {{"seed.sql"}, "begins with no number"},
+      {{"seed.sql"}, "does not begin with a number"},
       {{"V1__a.sql", "seed.sql"}, "seed.sql: the other files of this directory are Flyway's"},
       {{"V1__a.sql", "U2__b.sql"}, "no V2__....sql that it belongs to"},
-      {{" 1_a.sql"}, "a blank stands at the beginning"},
+      {{" 1_a.sql"}, "begins or ends with a space"},
       {{"1 a.sql"}, "must come _ or -"},
-      {{"1_a.SQL"}, "small letters"},
+      {{"1_a.SQL"}, "lowercase"},
       {{"1_a\n.sql"}, "control characters"},
-      {{"1_a.up.sql", "2_b.down.sql"}, "2_b.down.sql: there is a way back"},
-      {{"1_a.sql", "1_b.down.sql"}, "1_b.down.sql: there is a way back, but no 1_b.sql"},
+      {{"1_a.up.sql", "2_b.down.sql"}, "2_b.down.sql: this is a down migration"},
+      {{"1_a.sql", "1_b.down.sql"}, "1_b.down.sql: this is a down migration, but there is no 1_b.sql"},
   };
   for (const auto& c : cases) {
     TemporaryDirectory directory;
@@ -273,7 +272,7 @@ TEST_F(Source, TheFormatCanBeSaid) {
   EXPECT_EQ(refusal({.dialect = Dialect::kPostgres, .format = "golang-migrate"}).reason, "MIGRATIONS_EMPTY");
   const Error error = refusal({.dialect = Dialect::kPostgres, .format = "liquibase"});
   EXPECT_EQ(error.reason, "MIGRATIONS_FORMAT");
-  EXPECT_THAT(error.message, HasSubstr("known are sqlx, golang-migrate, flyway, goose, dbmate, sql-migrate"));
+  EXPECT_THAT(error.message, HasSubstr("use one of: sqlx, golang-migrate, flyway, goose, dbmate, sql-migrate"));
 }
 
 TEST_F(Source, FilesThatAreNoFiles) {
@@ -285,17 +284,17 @@ TEST_F(Source, FilesThatAreNoFiles) {
   EXPECT_THAT(refusal().message, HasSubstr("a pipe or a device"));
   fs::remove(name);
   fs::create_symlink("1_a.sql", name);
-  EXPECT_THAT(refusal().message, HasSubstr("in a circle"));
+  EXPECT_THAT(refusal().message, HasSubstr("form a loop"));
   fs::remove(name);
   fs::create_symlink("gone", name);
-  EXPECT_THAT(refusal().message, HasSubstr("leads nowhere"));
+  EXPECT_THAT(refusal().message, HasSubstr("link is broken"));
   fs::remove(name);
   fs::create_symlink("/dev/zero", name);
   EXPECT_THAT(refusal().message, HasSubstr("a pipe or a device"));
   fs::remove(name);
   fs::create_symlink("loop", directory_.path() / "loop");
   EXPECT_EQ(refusal_of(directory_.path() / "loop").reason, "MIGRATIONS_UNREADABLE");
-  EXPECT_THAT(refusal_of(directory_.path() / "loop").message, HasSubstr("in a circle"));
+  EXPECT_THAT(refusal_of(directory_.path() / "loop").message, HasSubstr("form a loop"));
 }
 
 TEST_F(Source, WhatMayNotBeRead) {
@@ -316,7 +315,7 @@ TEST_F(Source, WhatMayNotBeRead) {
   fs::permissions(directory_.path(), fs::perms::none);
   const Error of_directory = refusal_as_nobody();
   EXPECT_EQ(of_directory.code, ErrorCode::kPermissionDenied);
-  EXPECT_THAT(of_directory.message, HasSubstr("give this user the right"));
+  EXPECT_THAT(of_directory.message, HasSubstr("give this user permission"));
   fs::permissions(directory_.path(), fs::perms::all);
 }
 

@@ -186,7 +186,7 @@ TEST(PostgresParser, TooDeepIsNoVerdict) {
   for (int i = 0; i < 10'000; ++i) deep += "+1";
   const Meaning meaning = read_meaning(Dialect::kPostgres, deep);
   EXPECT_EQ(meaning.actions.at(0).kind, ActionKind::kUnknown);
-  EXPECT_THAT(meaning.actions.at(0).note, HasSubstr("too deep to judge"));
+  EXPECT_THAT(describe_detail(meaning.actions.at(0)), HasSubstr("too deeply to analyse"));
 }
 
 // --- against the databases' own tools, and random bytes

@@ -44,7 +44,7 @@ StageDecision decide(const Read& it, const StageRules& rules, std::string id = "
   migration.repeatable = migration.id.value.starts_with("R__");
   migration.up = it.script;
   Schema schema;
-  const auto judged = judge(it.meanings, it.script.no_transaction, rules.new_constraint, schema);
+  const auto judged = classify(it.meanings, it.script.no_transaction, rules.new_constraint, schema);
   return decide_stage(migration, it.script, it.statements, it.meanings, judged, rules);
 }
 
@@ -360,8 +360,8 @@ TEST(MigrationStage, AGroupOfFilesHasItsOwnFallback) {
   EXPECT_EQ(verdict(Dialect::kPostgres, "UPDATE users SET x = 1", rules), "post");
   EXPECT_EQ(verdict(Dialect::kPostgres, "CREATE TABLE t ()", rules), "pre");
   EXPECT_THAT(decide(Dialect::kPostgres, kMixed, rules).why,
-              AllOf(HasSubstr("fallback of group river"), HasSubstr("where statements disagree")));
-  EXPECT_THAT(decide(Dialect::kPostgres, "UPDATE users SET x = 1", rules).why, HasSubstr("cannot be told"));
+              AllOf(HasSubstr("fallback of group river"), HasSubstr("the statements belong to both stages")));
+  EXPECT_THAT(decide(Dialect::kPostgres, "UPDATE users SET x = 1", rules).why, HasSubstr("cannot be inferred"));
   rules.groups.front().files = {"vendor/*"};
   EXPECT_EQ(verdict(Dialect::kPostgres, kMixed, rules), "pre");
   rules.groups.front().files = {"m/*"};
@@ -428,7 +428,7 @@ TEST(MigrationStage, AKeyThatNamesNoMigrationIsToldWithTheNearest) {
   rules.overrides = {{"0002_index", Stage::kPostDeploy}, {"2", Stage::kPostDeploy}, {"0002_indx", Stage::kPostDeploy}};
   rules.fallbacks = {{"0007", Stage::kPreDeploy}};
   EXPECT_THAT(unmatched(rules, all), testing::ElementsAre(AllOf(HasSubstr("[stages.override] \"0002_indx\""),
-                                                                HasSubstr("nearest is \"0002_index\"")),
+                                                                HasSubstr("closest is \"0002_index\"")),
                                                           HasSubstr("[stages.fallback] \"0007\"")));
 }
 
@@ -476,7 +476,7 @@ TEST(MigrationStage, WhatCannotBeToldNamesTheStatement) {
   const StageDecision decision = decide(Dialect::kPostgres, "CREATE TABLE a ();\n\n  UPDATE users SET x = 1");
   ASSERT_TRUE(decision.question);
   EXPECT_THAT(decision.question->message,
-              AllOf(HasSubstr("cannot be told"), HasSubstr("m/0004_x.sql:3:3 updates rows of table users")));
+              AllOf(HasSubstr("cannot be inferred"), HasSubstr("m/0004_x.sql:3:3 updates rows of table users")));
 }
 
 TEST(MigrationStage, WhatIsNotUnderstoodNamesTheVeryPlace) {
@@ -493,17 +493,18 @@ TEST(MigrationStage, WhatIsDroppedAndCreatedAnewIsToldAsOne) {
     return !decision.question ? std::string(to_string(decision.stage)) : decision.question->message;
   };
   const std::string view = told("DROP VIEW v;\nCREATE VIEW v AS SELECT 1 AS a;\nGRANT SELECT ON v TO clerk;");
-  EXPECT_THAT(view, HasSubstr("the stage of migration 0004 cannot be told: m/0004_x.sql:1:1 drops view v and creates "
-                              "it anew, and whether the new one has every column that old code reads cannot be told"));
+  EXPECT_THAT(view,
+              HasSubstr("the stage of migration 0004 cannot be inferred: m/0004_x.sql:1:1 drops view v and recreates "
+                        "it, and it is not known whether the new one has every column that old code reads"));
   EXPECT_THAT(view, Not(HasSubstr("split")));
   EXPECT_THAT(view, Not(HasSubstr(":2:1")));
   EXPECT_THAT(told("DROP TABLE IF EXISTS a; CREATE TABLE a (b int); CREATE INDEX a_b ON a (b);"),
-              AllOf(HasSubstr("drops table a, if it is there, and creates it anew"), Not(HasSubstr("(pre_deploy)"))));
+              AllOf(HasSubstr("drops table a, if it exists, and recreates it"), Not(HasSubstr("(pre_deploy)"))));
   EXPECT_THAT(told("DROP INDEX i; CREATE UNIQUE INDEX i ON t (a)"), HasSubstr("give the new one another name"));
   EXPECT_THAT(told("DROP POLICY p ON t; CREATE POLICY p ON t USING (a)"),
-              HasSubstr("cannot be told: m/0004_x.sql:1:1"));
+              HasSubstr("cannot be inferred: m/0004_x.sql:1:1"));
   EXPECT_THAT(told("ALTER TYPE e RENAME TO old; CREATE TYPE e AS ENUM ('a'); DROP TYPE old"),
-              AllOf(HasSubstr("cannot be told: m/0004_x.sql:1:1 renames type e away and creates it anew"),
+              AllOf(HasSubstr("cannot be inferred: m/0004_x.sql:1:1 renames type e away and recreates it"),
                     Not(HasSubstr("drops type old"))));
   // Near misses: another thing, of which both halves can be made.
   EXPECT_THAT(told("DROP POLICY p ON t; CREATE POLICY p ON u USING (a)"), HasSubstr("belongs to both stages"));

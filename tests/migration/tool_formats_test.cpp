@@ -81,9 +81,9 @@ TEST_F(ToolFormats, SqlMigrate) {
   EXPECT_EQ(read("sql-migrate").back().id.value, "20240106-other");
   fs::remove(directory_.path() / "20240106_other.sql");
   write("20240107_c.sql", "-- +migrate Up\nSELECT 1;\n-- +migrate down\nSELECT 2;\n");
-  EXPECT_THAT(refusal(), AllOf(HasSubstr("20240107_c.sql:3"), HasSubstr("+migrate down"), HasSubstr("known are")));
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("20240107_c.sql:3"), HasSubstr("+migrate down"), HasSubstr("use one of")));
   write("20240107_c.sql", "-- +migrate Down\nSELECT 1;\n-- +migrate Up\nSELECT 2;\n");
-  EXPECT_THAT(refusal(), HasSubstr("put the way up first"));
+  EXPECT_THAT(refusal(), HasSubstr("put the up migration first"));
 }
 
 TEST_F(ToolFormats, Tern) {
@@ -188,15 +188,15 @@ TEST_F(ToolFormats, WhatTheirToolPassesOverIsPassedOverAloud) {
   write("1_a/down.sql", "SELECT 2;");
   write("1_a/notes.sql", "SELECT 3;");
   write("2_b/down.sql", "SELECT 4;");
-  EXPECT_THAT(notes(), ElementsAre(HasSubstr("1_a/notes.sql is passed over: Prisma runs only FOLDER/migration.sql"),
-                                   HasSubstr("2_b/down.sql is passed over")));
+  EXPECT_THAT(notes(), ElementsAre(HasSubstr("1_a/notes.sql is skipped: Prisma runs only FOLDER/migration.sql"),
+                                   HasSubstr("2_b/down.sql is skipped")));
   for (const char* name : {"1_a", "2_b"}) fs::remove_all(directory_.path() / name);
   write("1_a.up.sql", "SELECT 1;");
   write("2_b.sql", "SELECT 2;");
   write("seed.sql", "SELECT 3;");
-  EXPECT_THAT(notes(), ElementsAre(HasSubstr("seed.sql is passed over: sqlx reads only")));
+  EXPECT_THAT(notes(), ElementsAre(HasSubstr("seed.sql is skipped: sqlx reads only")));
   write("3_c.rb", "");
-  EXPECT_THAT(notes(), ElementsAre(HasSubstr("seed.sql"), HasSubstr("3_c.rb is passed over: only Rails can run it")));
+  EXPECT_THAT(notes(), ElementsAre(HasSubstr("seed.sql"), HasSubstr("3_c.rb is skipped: only Rails can run it")));
 }
 
 TEST_F(ToolFormats, WhatIsNotReadIsRefusedByName) {
@@ -221,7 +221,7 @@ TEST_F(ToolFormats, WhatIsNotReadIsRefusedByName) {
     EXPECT_THAT(refusal(), AllOf(HasSubstr(std::string("a directory of ") + c.tool + " ("), HasSubstr("syzygy exec")));
     fs::remove(directory_.path() / c.file);
   }
-  EXPECT_THAT(refusal(), HasSubstr("holds no migrations"));
+  EXPECT_THAT(refusal(), HasSubstr("contains no migrations"));
 }
 
 // Their files are SQL, and the way back is a part of each: it never runs as part of the way up.

@@ -1,4 +1,4 @@
-// syzygy check --base origin/main: can this branch ship in one pre-deploy, deploy, post-deploy? Else why not.
+// syzygy check --base origin/main: checks that a branch can ship in one release (pre-deploy, deploy, post-deploy).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/escaping.h"
 #include "base/name.h"
 #include "base/shell.h"
-#include "base/shown.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
@@ -36,7 +36,7 @@ struct Verdict {
   std::vector<Problem> problems;
   std::vector<std::string> before;  // the files, in their order
   std::vector<std::string> after;
-  std::string no_way_back;  // the file from which on the release before cannot come back; empty: none
+  std::string first_irreversible;  // the first file that rules out a rollback; empty if none
 };
 
 Problem problem_of(const Error& error) {
@@ -51,25 +51,26 @@ Problem problem_of(const Error& error) {
 
 bool is_migration(std::string_view name) { return name.ends_with(".sql"); }
 
-// Flyway's: its next text is run as well, so it may change and go.
+// Flyway reruns a repeatable migration when it changes, so it may be edited or removed.
 bool is_repeatable(const std::string& name) { return fs::path(name).filename().string().starts_with("R__"); }
 
-// What is merged may be applied somewhere already.
+// A merged migration may already be applied somewhere.
 void look_at_merged(const BranchFiles& files, const std::string& directory, const std::string& base,
                     std::vector<Problem>& problems) {
   const auto add = [&](const std::string& name, std::string reason, const std::string& what) {
     if (!is_migration(name) || is_repeatable(name)) return;
     const std::string path = shown((fs::path(directory) / name).string());
-    problems.push_back({std::move(reason), path, "1",
-                        shown(path + ": this migration is on " + base + " already, and " + what +
-                              ": databases that applied it will never run the new text. Restore it (git checkout " +
-                              base + " -- " + path + "), and write what is to change as a new migration")});
+    problems.push_back(
+        {std::move(reason), path, "1",
+         shown(path + ": this migration is already on " + base + ", and " + what +
+               ". Databases that have applied it will never run the new text. Restore it (git checkout " + base +
+               " -- " + path + ") and make the change in a new migration")});
   };
   for (const std::string& name : files.changed) add(name, "MERGED_CHANGED", "this branch changes it");
   for (const std::string& name : files.removed) add(name, "MERGED_REMOVED", "this branch removes or renames it");
 }
 
-// The directory as it will be: the work tree, with what came to the base meanwhile.
+// The directory after the merge: the work tree plus the files added to the base since the branch point.
 Result<Listing> as_merged(const Settings& settings, const CheckArgs& args, const BranchFiles& files,
                           std::vector<Problem>& problems) {
   auto listing = list_directory(settings.dir, source_options(settings));
@@ -79,21 +80,21 @@ Result<Listing> as_merged(const Settings& settings, const CheckArgs& args, const
       const std::string path = (fs::path(settings.dir) / name).string();
       if (is_migration(name)) {
         problems.push_back({"MERGED_CHANGED", path, "1",
-                            shown(path + ": " + args.base + " has got a migration of this name as well; rebase on " +
-                                  args.base + ", and give this one another number")});
+                            shown(path + ": " + args.base + " now has a migration with the same name; rebase on " +
+                                  args.base + " and renumber this one")});
       }
       continue;
     }
     if (!is_migration(name)) continue;
     auto text = clean_text(bytes, name);
-    if (!text) continue;  // the base's own trouble
+    if (!text) continue;  // not this branch's problem
     SourceFile file{name, fs::path(settings.dir) / name, std::move(*text), {}};
     if (file.text != bytes) file.bytes = bytes;
     listing->files.push_back(std::move(file));
   }
   std::ranges::sort(listing->files, {}, &SourceFile::name);
   if (!files.merged.empty() && listing->others.contains("atlas.sum")) {
-    listing->others["atlas.sum"] = atlas_sum(*listing);  // git itself makes a conflict of that file
+    listing->others["atlas.sum"] = atlas_sum(*listing);  // git reports the conflict in that file
   }
   return listing;
 }
@@ -121,7 +122,7 @@ void find_breaking_changes(const Settings& settings, const std::vector<Migration
     if (finding.ignored_because || std::ranges::find(kRules, finding.rule->id) == kRules.end()) continue;
     problems.push_back(
         {"NEEDS_SPLIT", finding.file, std::to_string(finding.place.line),
-         shown(fmt::format("{}: {}. Run syzygy split {}{}, or, if no running code is affected, write above the "
+         shown(fmt::format("{}: {}. Run syzygy split {}{}, or, if no running code is affected, add above the "
                            "statement: -- syzygy:ignore {} because REASON",
                            at(finding.file, finding.place), finding.message, for_shell(finding.file),
                            finding.rule->id.starts_with("rename") ? " --bridge-renames" : "", finding.rule->id))});
@@ -148,7 +149,7 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
     applied.push_back({step.step.id, "", step.step.stage});
   }
   request.stage = PlanStage::kAll;
-  request.allow_out_of_order = true;  // what the first half held back lies below what it applied
+  request.allow_out_of_order = true;  // deferred migrations may precede applied ones
   auto after = make_plan(migrations, applied, request);
   if (!after) {
     verdict.problems.push_back(problem_of(after.error()));
@@ -156,7 +157,8 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
   }
   for (const PlannedStep& step : after->steps) {
     verdict.after.push_back(step.file);
-    if (verdict.no_way_back.empty() && step.step.stage != Stage::kPreDeploy) verdict.no_way_back = step.file;
+    if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
+      verdict.first_irreversible = step.file;
   }
   return true;
 }
@@ -182,18 +184,18 @@ std::string for_github(std::string_view text, bool property) {
 
 std::string summary(const CheckArgs& args, const Verdict& verdict) {
   if (!verdict.problems.empty()) {
-    return fmt::format("this branch cannot ship in one pre-deploy, deploy, post-deploy: {} problem{}\n",
+    return fmt::format("this branch cannot ship in one release (pre-deploy, deploy, post-deploy): {} problem{}\n",
                        verdict.problems.size(), verdict.problems.size() == 1 ? "" : "s");
   }
   if (verdict.before.empty() && verdict.after.empty()) {
     return "no new migrations since " + shown(args.base) + "\n";
   }
-  return "this branch can ship in one pre-deploy, deploy, post-deploy\n  pre-deploy   " +
+  return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
          (verdict.before.empty() ? "nothing" : joined(verdict.before)) + "\n  post-deploy  " +
          (verdict.after.empty() ? "nothing" : joined(verdict.after)) + "\n  rollback     " +
-         (verdict.no_way_back.empty()
-              ? std::string("at any time: the release before survives all of it")
-              : "until " + joined({verdict.no_way_back}) + " is applied, which the release before does not survive") +
+         (verdict.first_irreversible.empty()
+              ? std::string("at any time: the previous release is compatible with every migration")
+              : "until " + joined({verdict.first_irreversible}) + " is applied, which breaks the previous release") +
          "\n";
 }
 
@@ -210,7 +212,7 @@ std::string render(const Settings& settings, const CheckArgs& args, const Verdic
                                         {"ships", verdict.problems.empty()},
                                         {"pre_deploy", json::value_from(verdict.before)},
                                         {"post_deploy", json::value_from(verdict.after)},
-                                        {"no_rollback_after", verdict.no_way_back},
+                                        {"no_rollback_after", verdict.first_irreversible},
                                         {"problems", problems}}) +
            "\n";
   }
@@ -237,7 +239,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
     return fail(context, kExitUsage,
-                "the migrations directory is missing: syzygy check migrations/ --base origin/main, or dir = "
+                "no migrations directory given; run syzygy check migrations/ --base origin/main, or set dir = "
                 "\"migrations\" in syzygy.toml");
   }
   if (const int code = require(context, args.base, "--base", "origin/main")) return code;
@@ -260,7 +262,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   }
   const std::string text = render(settings, args, verdict);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
-    return fail(context, kExitUsage, "the answer cannot be written to standard output");
+    return fail(context, kExitUsage, "cannot write to standard output");
   }
   return verdict.problems.empty() ? kExitOk : kExitPlan;
 }

@@ -1,4 +1,4 @@
-// syzygy split FILE: one migration as its pre-deploy and its post-deploy half.
+// syzygy split FILE: splits one migration into pre-deploy and post-deploy migrations.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -10,14 +10,14 @@
 #include <optional>
 #include <utility>
 
+#include "base/escaping.h"
 #include "base/name.h"
-#include "base/shown.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/line_diff.h"
-#include "client/cli/run/ending.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/process_exit.h"
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
@@ -34,16 +34,16 @@ int finish(const Context& context, const SplitArgs& args) {
   std::error_code error;
   if (!fs::is_directory(args.finish, error)) {
     return fail(context, kExitUsage,
-                args.finish + " is no directory; name the migrations directory that the split was of");
+                args.finish + " is not a directory; pass the migrations directory of the interrupted split");
   }
   const auto moved = finish_staged_write(args.finish);
   if (!moved) return fail(context, kExitPlan, moved.error().message);
-  if (moved->empty()) context.narrator.say("no split was interrupted in " + args.finish);
-  for (const std::string& name : *moved) context.narrator.say("moved " + name + " into place");
+  if (moved->empty()) context.reporter.say("no split was interrupted in " + args.finish);
+  for (const std::string& name : *moved) context.reporter.say("moved " + name + " into place");
   return kExitOk;
 }
 
-// The migrations directory in which the file lies; Prisma's and Diesel's have a folder of its own for each migration.
+// The migrations directory that contains the file. Prisma and Diesel have a folder per migration.
 fs::path directory_of(const fs::path& file) {
   fs::path directory = file.parent_path();
   const fs::path name = file.filename();
@@ -53,7 +53,7 @@ fs::path directory_of(const fs::path& file) {
   return directory.empty() ? "." : directory;
 }
 
-// The migration that the file is of, by its way there or back.
+// The migration whose up or down script is this file.
 const Migration* migration_of(const std::vector<Migration>& migrations, const fs::path& file) {
   std::error_code error;
   const auto same = [&](const std::string& path) { return fs::equivalent(path, file, error) && !error; };
@@ -75,7 +75,7 @@ Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args)
     options.unclear = args.unclear_stage == "pre_deploy" ? Stage::kPreDeploy : Stage::kPostDeploy;
   }
   for (const std::string& given : args.bridging_defaults) {
-    // COLUMN=EXPRESSION, "A Column"=EXPRESSION; an = within an expression alone does not stand behind a name.
+    // COLUMN=EXPRESSION or "A Column"=EXPRESSION. In a bare expression, an = does not follow a plain name.
     const bool quoted = given.starts_with('"') && given.find("\"=") != std::string::npos;
     const auto equals = quoted ? given.find("\"=") + 1 : given.find('=');
     const std::string name = quoted ? given.substr(1, equals - 2) : given.substr(0, equals);
@@ -84,7 +84,7 @@ Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args)
     const std::string expression = named ? given.substr(equals + 1) : given;
     if (expression.empty()) {
       return failure(ErrorCode::kInvalidArgument, "SPLIT_REFUSED",
-                     "--default " + printable(given) + " gives no expression; an empty text is --default \"" +
+                     "--default " + printable(given) + " has no expression; for an empty string, use --default \"" +
                          (named ? name : std::string("COLUMN")) + "=''\"");
     }
     options.defaults[named ? name : ""] = expression;
@@ -92,7 +92,7 @@ Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args)
   return options;
 }
 
-// SQLite's tables before the migration, and what the migration does in effect: the files are replayed.
+// Replays the files to get SQLite's tables before the migration, and the migration's net effects.
 Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& migration,
                      std::vector<Meaning>& effects) {
   SqliteReplay replay;
@@ -112,7 +112,7 @@ Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& 
       }
     }
     const auto statements = statements_of(Dialect::kSqlite, one->up);
-    if (!statements) continue;  // its own error, whoever applies it
+    if (!statements) continue;  // reported when that migration is applied
     std::vector<Meaning> meanings;
     for (const Statement& statement : *statements) meanings.push_back(read_meaning(Dialect::kSqlite, statement.text));
     effects = replay.effect(*statements, std::move(meanings));
@@ -120,8 +120,8 @@ Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& 
   return schema;
 }
 
-// The tables before the migration: as the migrations before it make them, which its stages are told by, and as the
-// database has them, where one is given.
+// The schema before the migration: from the earlier migrations, which determines stages, and from the database, if one
+// is given.
 struct Before {
   Schema directory;
   std::optional<Schema> database;
@@ -151,8 +151,8 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
   if (is_applied(migration)) {
     return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
                    migration.up.path + ": migration " + migration.id.value +
-                       " is applied in that database already, where its halves would never run; write what is to "
-                       "change as a new migration",
+                       " is already applied in that database, so the split files would never run there; make the "
+                       "change in a new migration",
                    {{"file", migration.up.path}});
   }
   if (dialect == Dialect::kSqlite) {
@@ -169,15 +169,15 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
   return before;
 }
 
-// On a terminal the default that is missing is asked for.
+// Prompts for a missing default when run on a terminal.
 Result<SplitResult> split_asking(const Migration& migration, const Schema& schema, SplitOptions& options) {
   while (true) {
     auto split = split_migration(migration, schema, options);
     if (split || split.error().reason != "SPLIT_DEFAULT_NEEDED") return split;
     if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) return split;
     const std::string column = split.error().metadata.at("table") + "." + split.error().metadata.at("column");
-    std::cerr << "Until the deployment is through, old code inserts rows without " << shown(column)
-              << ".\nWhich default shall they have (an SQL expression; nothing: stop)? " << std::flush;
+    std::cerr << "Until the deployment has finished, old code inserts rows without " << shown(column)
+              << ".\nDefault for those rows (an SQL expression, or empty to cancel): " << std::flush;
     std::string answer;
     if (!std::getline(std::cin, answer) || answer.find_first_not_of(" \t") == std::string::npos) return split;
     options.defaults[column] = answer;
@@ -197,18 +197,19 @@ int run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
   if (!args.finish.empty()) return finish(context, args);
   if (args.file.empty()) {
-    return fail(context, kExitUsage, "the migration's file is missing: syzygy split migrations/0007_drop_email.sql");
+    return fail(context, kExitUsage,
+                "no migration file given; for example: syzygy split migrations/0007_drop_email.sql");
   }
   if (args.check && args.diff) {
-    return fail(context, kExitUsage, "--check and --diff exclude each other; give one of them");
+    return fail(context, kExitUsage, "--check and --diff cannot be used together");
   }
   const fs::path file(args.file);
   std::error_code error;
   if (!fs::is_regular_file(file, error)) {
     return fail(context, kExitUsage,
                 printable(args.file, 4096) + (fs::is_directory(file, error)
-                                                  ? " is a directory; name the migration's file in it"
-                                                  : " is not there, or is no file; name a migration's file"));
+                                                  ? " is a directory; pass one of its migration files"
+                                                  : " does not exist or is not a regular file; pass a migration file"));
   }
   const fs::path within = settings.dir.empty() ? fs::path("..") : file.lexically_proximate(settings.dir);
   if (within.empty() || *within.begin() == "..") settings.dir = directory_of(file).string();
@@ -225,8 +226,8 @@ int run_command(const Context& context, const SplitArgs& args) {
   const Migration* migration = migration_of(*migrations, file);
   if (migration == nullptr) {
     return fail(context, kExitPlan,
-                printable(args.file, 4096) + " is no migration of the directory " + settings.dir +
-                    " as it is read (format " + std::string((*format)->name) + "); give the right --dir or --format");
+                printable(args.file, 4096) + " is not a migration of directory " + settings.dir + " (read in format " +
+                    std::string((*format)->name) + "); check --dir and --format");
   }
   const auto schema = schema_before(context, *migrations, *migration, options->effects);
   if (!schema) return fail(context, plan_exit_code(schema.error()), schema.error().message);
@@ -234,29 +235,29 @@ int run_command(const Context& context, const SplitArgs& args) {
   options->earlier = {migrations->data(), migration};
   const auto split = split_asking(*migration, schema->directory, *options);
   if (!split) return fail(context, kExitPlan, split.error().message);
-  for (const std::string& note : split->notes) context.narrator.say("note: " + note);
+  for (const std::string& note : split->notes) context.reporter.say("note: " + note);
   if (split->parts.empty()) {
-    context.narrator.say(migration->up.path + ": nothing to split: " + split->why_not);
+    context.reporter.say(migration->up.path + ": nothing to split: " + split->why_not);
     return kExitOk;
   }
   const auto files = lay_out(*listing, (*format)->name, options->dialect, *migrations, *migration, split->parts);
   if (!files) return fail(context, kExitPlan, files.error().message);
   if (files->empty()) {
-    context.narrator.say(migration->up.path + ": nothing to split: it is as split would write it");
+    context.reporter.say(migration->up.path + ": nothing to split: it is already in the form that split writes");
     return kExitOk;
   }
   if (args.check) {
-    context.narrator.say(migration->up.path + ": to be split into " + stages_of(*split) +
-                         "; see it with syzygy split " + args.file + " --diff");
+    context.reporter.say(migration->up.path + ": needs to be split into " + stages_of(*split) +
+                         "; preview the result with syzygy split " + args.file + " --diff");
     return kExitFindings;
   }
   if (args.diff) {
-    const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // a file or a program gets every byte
+    const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
     for (const LaidFile& laid : *files) {
       std::string text = unified_diff((listing->path / laid.name).string(), laid.was, laid.bytes, laid.replaces);
       if (terminal) text = shown_lines(text);
       if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
-        return fail(context, kExitUsage, "the difference cannot be written to standard output");
+        return fail(context, kExitUsage, "cannot write to standard output");
       }
     }
     return kExitOk;
@@ -268,7 +269,7 @@ int run_command(const Context& context, const SplitArgs& args) {
     return fail(context, kExitPlan, written.error().message);
   }
   for (const LaidFile& laid : *files) {
-    context.narrator.say((laid.replaces ? "rewrote " : "wrote ") + (listing->path / laid.name).string());
+    context.reporter.say((laid.replaces ? "rewrote " : "wrote ") + (listing->path / laid.name).string());
   }
   return kExitOk;
 }

@@ -5,9 +5,9 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/escaping.h"
 #include "base/name.h"
-#include "base/shown.h"
-#include "base/written.h"
+#include "base/text_decoding.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::cli {
@@ -23,7 +23,7 @@ bool is_fingerprint(std::string_view word) {
 std::unexpected<Error> missing(const std::string& path, const std::string& why) {
   return failure(
       ErrorCode::kFailedPrecondition, "BASELINE_MISSING",
-      "the baseline " + shown(path) + " cannot be read: " + why + "; write it with --write-baseline " + shown(path),
+      "cannot read baseline " + shown(path) + ": " + why + "; create it with --write-baseline " + shown(path),
       {{"path", shown(path)}});
 }
 
@@ -41,8 +41,8 @@ Result<Fingerprints> parse_baseline(std::string_view text, const std::string& pa
     if (!is_fingerprint(word)) {
       return failure(ErrorCode::kFailedPrecondition, "BASELINE_INVALID",
                      shown(path) + ":" + std::to_string(number) + ": \"" + printable(word) +
-                         "\" is no fingerprint of a finding (16 hexadecimal digits), so this is no baseline, or a "
-                         "damaged one; write it anew with --write-baseline",
+                         "\" is not a fingerprint (16 hexadecimal digits), so the file is damaged or not a baseline; "
+                         "recreate it with --write-baseline",
                      {{"path", shown(path)}, {"line", std::to_string(number)}});
     }
     known.emplace(word);
@@ -52,7 +52,8 @@ Result<Fingerprints> parse_baseline(std::string_view text, const std::string& pa
 
 std::string baseline_of(const LintReport& report) {
   std::ostringstream text;
-  text << "# Findings that syzygy lint leaves out (--baseline): fingerprint, rule, place when it was written.\n";
+  text << "# Findings that syzygy lint --baseline suppresses: fingerprint, rule, and location when the baseline was "
+          "written.\n";
   for (const Finding& finding : report.findings) {
     if (finding.ignored_because || finding.severity == Severity::kNote) continue;
     text << finding.fingerprint << ' ' << finding.rule->id << ' ' << shown(at(finding.file, finding.place)) << '\n';
@@ -63,16 +64,16 @@ std::string baseline_of(const LintReport& report) {
 Result<Fingerprints> read_baseline(const std::string& path) {
   std::error_code error;
   const auto status = std::filesystem::status(path, error);
-  if (!std::filesystem::exists(status)) return missing(path, "there is no such file");
-  if (!std::filesystem::is_regular_file(status)) return missing(path, "it is no file");
+  if (!std::filesystem::exists(status)) return missing(path, "no such file");
+  if (!std::filesystem::is_regular_file(status)) return missing(path, "not a regular file");
   if (std::filesystem::file_size(path, error) > kBaselineBytesMax) {
-    return missing(path, "it is larger than 64 MiB (the limit)");
+    return missing(path, "it exceeds the limit of 64 MiB");
   }
   std::ifstream file(path, std::ios::binary);
-  if (!file) return missing(path, "this user may not read it");
+  if (!file) return missing(path, "permission denied");
   std::ostringstream text;
   text << file.rdbuf();
-  const auto written = as_written(text.str());
+  const auto written = decode_text(text.str());
   if (!written) return missing(path, "it " + written.error());
   return parse_baseline(*written, path);
 }

@@ -1,7 +1,7 @@
-// baseline.h - the findings that an old project starts with, by their fingerprints: `syzygy lint --baseline FILE`.
+// baseline.h - reads and writes the fingerprints of accepted findings, for `syzygy lint --baseline FILE`.
 //
-// One a line, with what it is for people behind it; # begins a comment. A line that is neither is an error, since a
-// file that is read past would let findings through that nobody accepted.
+// Each line has a fingerprint and a description; # begins a comment. Any other line is an error, so that a damaged file
+// is noticed.
 #pragma once
 
 #include <set>
@@ -17,7 +17,7 @@ using Fingerprints = std::set<std::string, std::less<>>;
 
 // `path` is for messages. Errors: kFailedPrecondition BASELINE_INVALID, metadata "path", "line".
 Result<Fingerprints> parse_baseline(std::string_view text, const std::string& path);
-// Of a report: what parse_baseline() reads as its fingerprints. Notes and what is ignored with a reason are left out.
+// The baseline file for a report. Notes and ignored findings are omitted.
 std::string baseline_of(const LintReport& report);
 
 // Errors: also BASELINE_MISSING (no such file, or one that cannot be read).

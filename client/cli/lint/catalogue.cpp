@@ -22,9 +22,9 @@ using Rows = std::unique_ptr<PGresult, Close>;
 std::unexpected<Error> unreachable(const std::string& why) {
   std::string line = why;
   while (!line.empty() && line.back() == '\n') line.pop_back();
-  return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
-                 "the catalogue of the database cannot be read: " + line +
-                     "; give another --database, or leave it out to lint by the files alone");
+  return failure(
+      ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
+      "cannot read the database catalog: " + line + "; check --database, or omit it to lint the files alone");
 }
 
 // Types as the parser spells them: "varchar(20)", "int4", "text[]".

@@ -1,4 +1,4 @@
-// catalogue.h - what a PostgreSQL's catalogue says of its tables, as the linter wants to know it. Reads only.
+// catalogue.h - reads the tables of a PostgreSQL database from its catalog, for the linter. Read-only.
 #pragma once
 
 #include <string>

@@ -18,7 +18,7 @@ std::string value_of(const Error& error, const std::string& key) {
   return found != error.metadata.end() ? found->second : std::string();
 }
 
-// The file whose absence would leave a directory that can be read; empty: there is none.
+// The file to skip so that the rest of the directory can be read; empty if there is none.
 std::string culprit(const Error& error) {
   if (error.reason == kTwins) return value_of(error, "other");
   const bool of_a_file = error.reason == "MIGRATIONS_BAD_NAME" || error.reason == "MIGRATIONS_BAD_MARKER" ||
@@ -31,9 +31,9 @@ std::string culprit(const Error& error) {
 
 Result<LintedDirectory> read_what_can_be_read(const std::string& directory, SourceOptions options) {
   LintedDirectory read;
-  std::set<std::string> numbers;          // that two migrations have
+  std::set<std::string> numbers;          // duplicate numbers
   std::set<std::string> firsts, seconds;  // their files
-  const std::size_t refused_max = 200;    // each turn reads the directory once more
+  const std::size_t refused_max = 200;    // each retry rereads the directory
   while (true) {
     const auto listing = list_directory(directory, options);
     auto migrations = listing ? read_listing(*listing, options) : std::unexpected(listing.error());
@@ -50,11 +50,11 @@ Result<LintedDirectory> read_what_can_be_read(const std::string& directory, Sour
     if (error.reason == kTwins) {
       firsts.insert(value_of(error, "path"));
       seconds.insert(path);
-      if (!numbers.insert(value_of(error, "id")).second) continue;  // golang-migrate's down files are twins as well
+      if (!numbers.insert(value_of(error, "id")).second) continue;  // golang-migrate's down files are duplicates too
     }
     read.refused.push_back(error);
   }
-  // Those that stood aside, one of each number at a time; they stand behind the first.
+  // Read the skipped duplicates, one per number in each pass, and insert each after the first of its number.
   while (!seconds.empty()) {
     std::erase_if(options.leave_out, [&](const std::string& path) { return seconds.contains(path); });
     options.leave_out.insert(firsts.begin(), firsts.end());
@@ -76,7 +76,7 @@ Result<LintedDirectory> read_what_can_be_read(const std::string& directory, Sour
       read.migrations.insert(after, std::move(other));
     }
   }
-  // What a baseline says again needs no second look, and would seem to make everything twice.
+  // A baseline migration repeats earlier ones, so every object would appear to be created twice.
   const auto first = std::ranges::find_if(read.migrations, [](const Migration& one) { return !one.baseline; });
   const auto repeated = std::remove_if(first, read.migrations.end(), [](const Migration& one) { return one.baseline; });
   read.migrations.erase(repeated, read.migrations.end());

@@ -1,6 +1,6 @@
-// directory.h - a migrations directory as a linter wants it: what cannot be read is told, and the rest is read.
+// directory.h - reads a migrations directory for the linter, collecting errors for unreadable files.
 //
-// `syzygy migrate` refuses a directory with one bad file in it. A linter that did so would say nothing of the others.
+// `syzygy migrate` rejects a directory with one bad file. The linter must still check the other files.
 #pragma once
 
 #include <string>
@@ -12,12 +12,12 @@
 namespace syzygy::cli {
 
 struct LintedDirectory {
-  std::vector<Migration> migrations;  // as read_directory() orders them; twins of one number stand side by side
-  std::vector<Error> refused;         // one for each file that is no migration; metadata "path"
-  std::string format;                 // by its name
+  std::vector<Migration> migrations;  // in read_directory()'s order; duplicates are adjacent
+  std::vector<Error> refused;         // one per unreadable file; metadata "path"
+  std::string format;                 // the format's name
 };
 
-// An error: the directory itself cannot be read, or holds nothing that can.
+// Fails if the directory itself cannot be read, or contains no readable migration.
 Result<LintedDirectory> read_what_can_be_read(const std::string& directory, SourceOptions options);
 
 }  // namespace syzygy::cli

@@ -1,4 +1,4 @@
-// syzygy explain [RULE]: what a hazard is, why, and what to do instead.
+// syzygy explain [RULE]: describes a lint rule and its safe alternative.
 #include <cstdio>
 
 #include "base/name.h"
@@ -17,7 +17,7 @@ int run_command(const Context& context, const ExplainArgs& args) {
   const Rule* rule = find_rule(wanted);
   if (rule == nullptr) {
     return fail(context, kExitUsage,
-                "there is no hazard \"" + printable(wanted) + "\"; syzygy explain, without a name, lists them all");
+                "unknown rule \"" + printable(wanted) + "\"; run syzygy explain without arguments to list the rules");
   }
   std::fputs(explain(*rule).c_str(), stdout);
   return kExitOk;

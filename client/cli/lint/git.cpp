@@ -67,7 +67,7 @@ std::set<std::string> names_of(const std::string& listed) {
   return names;
 }
 
-// git in one directory, on behalf of one flag.
+// Runs git in one directory. Errors name the flag that needed it.
 class Git {
  public:
   Git(const std::string& directory, std::string flag) : directory_(directory), flag_(std::move(flag)) {}
@@ -78,7 +78,7 @@ class Git {
     return run(command);
   }
 
-  // The revision's commit, and the one where HEAD left it: what was merged there meanwhile does not count.
+  // The revision's commit, and its merge base with HEAD. Later changes to the base do not count as the branch's.
   struct Base {
     std::string commit;
     std::string left_at;
@@ -87,17 +87,18 @@ class Git {
     const Output inside = (*this)({"rev-parse", "--is-inside-work-tree"});
     if (inside.code == 127) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_MISSING",
-                     flag_ + " needs git, which is not found on this machine");
+                     flag_ + " requires git, which was not found on PATH");
     }
     if (inside.code != 0) {
-      return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
-                     flag_ + " needs a git work tree, which " + directory_ + " is not in (or git refuses to read it)");
+      return failure(
+          ErrorCode::kFailedPrecondition, "GIT_FAILED",
+          flag_ + " requires a git work tree, but " + directory_ + " is not in one (or git refuses to read it)");
     }
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
-                     "git knows no revision \"" + printable(revision) +
-                         "\" here; fetch it first (a shallow checkout in CI may lack it: fetch-depth: 0)");
+                     "unknown git revision \"" + printable(revision) +
+                         "\"; fetch it first (a shallow checkout in CI may need fetch-depth: 0)");
     }
     const Output left = (*this)({"merge-base", first_line(commit.text), "HEAD"});
     return Base{first_line(commit.text), first_line(left.code == 0 ? left.text : commit.text)};
@@ -107,7 +108,7 @@ class Git {
     const Output listed = (*this)(words);
     if (listed.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
-                     "git " + words.front() + " failed in " + directory_ + "; try it by hand");
+                     "git " + words.front() + " failed in " + directory_ + "; run it manually to see the error");
     }
     return names_of(listed.text);
   }
@@ -167,7 +168,8 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
     Output shown = git({"show", base->commit + ":./" + name});
     if (shown.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
-                     "git show " + printable(revision + ":./" + name) + " failed in " + directory + "; try it by hand");
+                     "git show " + printable(revision + ":./" + name) + " failed in " + directory +
+                         "; run it manually to see the error");
     }
     files.merged.emplace(name, std::move(shown.text));
   }

@@ -1,4 +1,4 @@
-// syzygy lint DIR: reads the directory, chooses what to look at, and prints what the rules say.
+// syzygy lint DIR: reads the directory, selects the migrations to check, and prints the findings.
 #include <malloc.h>
 
 #include <algorithm>
@@ -17,10 +17,10 @@
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/output.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/run/ending.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/process_exit.h"
 #include "migration/rules/linter.h"
-#include "migration/rules/own_words.h"
+#include "migration/rules/tool_syntax.h"
 #include "migration/source/files.h"
 
 namespace syzygy::cli {
@@ -40,7 +40,7 @@ std::string canonical(const std::string& path) {
   return failed ? path : real.string();
 }
 
-// What is looked at: a directory and, where not all of it, the files.
+// A directory to lint, optionally restricted to some files.
 struct Scope {
   std::string directory;
   std::set<std::string> files;
@@ -50,7 +50,7 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
   const auto refuse = [](std::string why) {
     return failure(ErrorCode::kInvalidArgument, "LINT_PATHS", std::move(why));
   };
-  // What cannot be looked at (links in a circle, no right to) is none of these; who reads the directory says why.
+  // An inaccessible path (link loop, no permission) has type `none`; reading the directory reports the cause.
   const auto kind_of = [](const std::string& path) {
     std::error_code failed;
     return fs::status(path, failed).type();
@@ -63,12 +63,12 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
   }
   for (const std::string& path : args.paths) {
     if (kind_of(path) == fs::file_type::directory)
-      return refuse(path + " is a directory; give one directory, or files of one");
+      return refuse(path + " is a directory; pass either one directory or files from one directory");
     if (kind_of(path) == fs::file_type::not_found || kind_of(path) == fs::file_type::none)
-      return refuse(path + ": there is no such file or directory; give a migrations directory");
+      return refuse(path + ": no such file or directory; pass a migrations directory");
     scope.files.insert(canonical(path));
   }
-  // Files come alone, from a hook: --dir says what they are part of, else it is the directory that they are in.
+  // Hooks pass individual files. Their directory is --dir if it contains them, and otherwise their parent.
   const auto below = [](const std::string& directory, const std::string& file) {
     return (file + "/").starts_with(canonical(directory) + "/");
   };
@@ -80,11 +80,12 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
     scope.directory = fs::path(args.paths.front()).parent_path().string();
     if (scope.directory.empty()) scope.directory = ".";
     if (!all_below())
-      return refuse("the files are of several directories; lint each by itself, or name theirs by --dir");
+      return refuse(
+          "the files are in several directories; lint each directory separately, or pass the common one with --dir");
   }
   if (scope.directory.empty()) {
     return refuse(
-        "the migrations directory is missing: syzygy lint migrations/, or dir = \"migrations\" in syzygy.toml");
+        "no migrations directory given; run syzygy lint migrations/, or set dir = \"migrations\" in syzygy.toml");
   }
   return scope;
 }
@@ -96,13 +97,14 @@ Result<std::map<std::string, Severity>> severities(const Settings& settings, con
     const Rule* rule = find_rule(name);
     const auto severity = severity_of(level);
     if (rule == nullptr) {
-      return failure(ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
-                     "there is no rule \"" + printable(name) + "\" to set the severity of; see syzygy explain");
+      return failure(
+          ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
+          "cannot set the severity of unknown rule \"" + printable(name) + "\"; syzygy explain lists the rules");
     }
     if (!severity) {
       return failure(
           ErrorCode::kInvalidArgument, "SEVERITY_UNKNOWN",
-          "\"" + printable(level) + "\" is no severity of " + name + "; there are off, note, warning, error");
+          "\"" + printable(level) + "\" is not a valid severity for " + name + "; use off, note, warning or error");
     }
     chosen[std::string(rule->id)] = *severity;
     return {};
@@ -127,7 +129,7 @@ void name_by_repository(std::vector<Finding>& findings, const std::string& direc
   }
 }
 
-// What the database has not applied yet, by its own history.
+// The ids of the migrations that the database's history lists as applied.
 Result<std::set<std::string>> applied_in(const Context& context) {
   auto target = migration::open_target(context.settings.database, target_options(context));
   if (!target) return std::unexpected(target.error());
@@ -143,10 +145,10 @@ Result<std::set<std::string>> applied_in(const Context& context) {
 
 int run_command(const Context& context, const LintArgs& args) {
 #ifdef __GLIBC__
-  // The parser takes and gives back its memory in blocks for every statement: not to the system each time.
+  // The parser allocates and frees blocks for every statement; do not return them to the system each time.
   ::mallopt(M_TRIM_THRESHOLD, 256 << 20);
   ::mallopt(M_TOP_PAD, 16 << 20);
-  ::mallopt(M_MMAP_THRESHOLD, 32 << 20);  // the most that it takes
+  ::mallopt(M_MMAP_THRESHOLD, 32 << 20);  // glibc's maximum
   ::mallopt(M_MXFAST, 0);
 #endif
   const Settings& settings = context.settings;
@@ -171,7 +173,7 @@ int run_command(const Context& context, const LintArgs& args) {
 
   const auto looked =
       std::make_shared<Result<LintedDirectory>>(read_what_can_be_read(directory, source_options(settings)));
-  cli::keep(looked);  // as the report below: a twentieth of the time would go into freeing them
+  cli::keep(looked);  // like the report below: freeing them would take 5% of the run time
   const Result<LintedDirectory>& listing = *looked;
   if (!listing) return refuse(context, listing.error().message);
   const std::vector<Migration>& migrations = listing->migrations;
@@ -255,24 +257,25 @@ int run_command(const Context& context, const LintArgs& args) {
     end_on_signal(false);
     std::ofstream file(args.write_baseline, std::ios::trunc);
     if (!(file << baseline_of(report)).flush()) {
-      return refuse(context, "the baseline " + args.write_baseline + " cannot be written");
+      return refuse(context, "cannot write baseline " + args.write_baseline);
     }
-    context.narrator.say("wrote " + std::to_string(view.counts.errors + view.counts.warnings + view.counts.known) +
+    context.reporter.say("wrote " + std::to_string(view.counts.errors + view.counts.warnings + view.counts.known) +
                          " findings to " + args.write_baseline + "; pass --baseline " + args.write_baseline +
                          " from now on");
     return kExitOk;
   }
   if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, directory);
   if (settings.output == "sarif" && view.counts.errors + view.counts.warnings + view.counts.notes > kCodeScanningMax) {
-    context.narrator.warn("code scanning shows " + std::to_string(kCodeScanningMax) +
-                          " findings of one run: the file has the gravest of them, and --output text has all");
+    context.reporter.warn(
+        "GitHub code scanning shows at most " + std::to_string(kCodeScanningMax) +
+        " findings per run, so the report contains only the most severe; use --output text to see all");
   }
   bool written = true;
   render(view, settings.output, [&](std::string_view piece) {
     written = written && std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size();
   });
   if (!written || std::fflush(stdout) != 0) {
-    return refuse(context, "the findings cannot be written to standard output");
+    return refuse(context, "cannot write the findings to standard output");
   }
   const bool bad = view.counts.errors > 0 || (args.warnings_as_errors && view.counts.warnings > 0);
   return bad ? kExitFindings : kExitOk;

@@ -7,9 +7,9 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "base/version.h"
-#include "migration/rules/own_words.h"
+#include "migration/rules/tool_syntax.h"
 
 namespace syzygy::cli {
 namespace {
@@ -40,12 +40,12 @@ bool inside_character(std::string_view line, std::size_t at) {
   return at < line.size() && (static_cast<unsigned char>(line[at]) & 0xC0) == 0x80;
 }
 
-// The line of the source and the caret below it. Of a long line only what stands around the caret: a file may be one
-// line of megabytes. A terminal is never sent a control character from a file.
+// The source line and a caret below it. Long lines are cut around the caret, since a file may be one huge line. Control
+// characters are escaped.
 std::string with_caret(const Finding& finding) {
-  if (finding.line.empty()) return {};  // the file as a whole, or what is no text
+  if (finding.line.empty()) return {};  // a finding on the whole file, or invalid text
   constexpr std::size_t kBytesMax = 240;
-  constexpr std::size_t kBefore = 60;  // of the caret, where the line is cut there
+  constexpr std::size_t kBefore = 60;  // bytes kept before the caret
   const std::string_view line = finding.line;
   const std::size_t start = std::min(byte_of(line, finding.place.column - finding.line_column + 1), line.size());
   std::size_t from = line.size() <= kBytesMax || start <= kBefore ? 0 : start - kBefore;
@@ -96,7 +96,7 @@ void add_block(std::string& out, std::string_view label, std::string_view text) 
 
 constexpr std::size_t kPiece = 64 << 10;
 
-// What has gathered goes out when there is enough of it.
+// Flushes the buffer once it is large enough.
 void hand_on(std::string& out, const Sink& sink) {
   if (out.size() < kPiece) return;
   sink(out);
@@ -118,7 +118,7 @@ struct RuleInFile {
 std::string text(const LintView& view, const Sink& sink) {
   std::string out;
   out.reserve(2 * kPiece);
-  std::unordered_set<RuleInFile, RuleInFile::Hash> explained;  // why: once
+  std::unordered_set<RuleInFile, RuleInFile::Hash> explained;  // "why" is printed once per file
   std::unordered_map<const Rule*, std::string> examples;
   each_shown(view, [&](const Finding& finding) {
     out.append(at(finding.file, finding.place)).append(": ").append(to_string(finding.severity)).append(": ");
@@ -134,9 +134,9 @@ std::string text(const LintView& view, const Sink& sink) {
   for (const std::string& assumption : view.report.assumptions) out += "assumed: " + assumption + "\n";
   if (view.report.inferred_post_deploy > 0) {
     out += plural(view.report.inferred_post_deploy, "migration") +
-           (view.report.inferred_post_deploy == 1 ? " belongs" : " belong") +
-           " after the deployment, by what is in it: syzygy migrate --pre-deploy holds that back; where another "
-           "tool applies everything at once, --one-phase shows what that breaks\n";
+           (view.report.inferred_post_deploy == 1 ? " is" : " are") +
+           " inferred to be post-deploy and deferred by syzygy migrate --pre-deploy; if another tool applies "
+           "everything at once, use --one-phase to see what would break\n";
   }
   return out + summary(view) + "\n";
 }
@@ -216,11 +216,11 @@ std::string sarif(const LintView& view) {
                      {"properties", {{"group", std::string(to_string(rule->group))}}}});
   }
   json::array results;
-  // Ignored ones are left out: GitHub heeds no suppressions, and would open an alert for each.
+  // Ignored findings are omitted: GitHub disregards suppressions and would open an alert for each.
   std::vector<const Finding*> shown;
   each_shown(view, [&](const Finding& finding) { shown.push_back(&finding); });
   if (shown.size() > kCodeScanningMax) {
-    std::ranges::sort(shown, [](const Finding* a, const Finding* b) {  // of one severity they keep their order
+    std::ranges::sort(shown, [](const Finding* a, const Finding* b) {  // stable within a severity
       return a->severity != b->severity ? a->severity > b->severity : a < b;
     });
     shown.resize(kCodeScanningMax);
@@ -278,8 +278,7 @@ std::string escaped(std::string_view text, bool property) {
   return out;
 }
 
-// GitHub shows the first ten annotations of each level, and says nothing of the others. So the tenth says how many
-// there are, and these stand in the log.
+// GitHub shows only the first ten annotations of each level. The tenth therefore counts the rest, which go to the log.
 std::string github(const LintView& view, const Sink& sink) {
   constexpr std::size_t kShownMax = 10;
   const std::map<Severity, std::size_t> all = {{Severity::kError, view.counts.errors},
@@ -295,7 +294,7 @@ std::string github(const LintView& view, const Sink& sink) {
       if (number == kShownMax) {
         out += "::" + std::string(level) + " title=syzygy lint::" +
                plural(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
-               " in the log of this step: GitHub shows no more than " + std::to_string(kShownMax) + " of a level\n";
+               " in this step's log: GitHub shows at most " + std::to_string(kShownMax) + " annotations per level\n";
       }
       out.append(at(finding.file, finding.place)).append(": ").append(to_string(finding.severity)).append(": ");
       out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");

@@ -1,4 +1,4 @@
-// output.h - a lint report in the formats that people and pipelines read. The same report gives the same bytes.
+// output.h - renders a lint report in each output format. The output is deterministic.
 #pragma once
 
 #include <functional>
@@ -20,16 +20,16 @@ struct LintView {
   const LintReport& report;
   std::vector<bool> shown;  // by finding: neither ignored nor in the baseline
   LintCounts counts;
-  std::string format;  // of the directory, whose tool's words the advice has
+  std::string format;  // of the directory; advice uses that tool's syntax
 };
 
-inline constexpr std::size_t kCodeScanningMax = 5'000;  // results that GitHub shows of one run; it refuses 25,000
+inline constexpr std::size_t kCodeScanningMax = 5'000;  // results that GitHub shows per run; it rejects 25,000
 
-// Takes a piece of the text; pieces come in order.
+// Receives the output in order, in chunks.
 using Sink = std::function<void(std::string_view)>;
 
 // `format`: text, json, sarif (2.1.0), github (workflow commands), gitlab (code quality), junit. A report of 100,000
-// findings has 50 MB: text and github hand it on piece by piece.
+// findings takes 50 MB, so text and github are streamed.
 void render(const LintView& view, std::string_view format, const Sink& sink);
 
 }  // namespace syzygy::cli

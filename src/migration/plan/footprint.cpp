@@ -5,32 +5,31 @@
 #include <unordered_set>
 
 #include "migration/sql/lexer.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy {
 namespace {
 
-// What of a relation: the first letter of Mark::what.
+// The aspect of a relation that a mark refers to: the first letter of Mark::what.
 enum Aspect : char {
-  kItself = 'i',  // that it is there, under that name
-  kShape = 's',   // which columns it has; two may change that side by side
-  kColumn = 'c',  // one of them
-  kStrict = 'n',  // what a column takes and is filled with
+  kItself = 'i',  // its existence under that name
+  kShape = 's',   // its set of columns; changes commute
+  kColumn = 'c',  // one column
+  kStrict = 'n',  // a column's nullability and default
   kPart = 'p',    // a constraint or an index, by name
   kKeys = 'k',    // what foreign keys can refer to
   kRows = 'r',
-  kLaxer = 'l',  // that something is no longer kept out
-  kTwice = 'u',  // that a unique index no longer keeps equal rows out
+  kLaxer = 'l',  // a restriction is removed
+  kTwice = 'u',  // a unique index is removed
   kTriggers = 't',
   kRights = 'g',
-  kReaders = 'v',  // that no view holds it as it is
+  kReaders = 'v',  // no view depends on it any more
   kOther = 'o',    // a type or routine
 };
-constexpr std::string_view kAnyIndex = "x";  // whose indexes and views a DROP does not say
+constexpr std::string_view kAnyIndex = "x";  // a DROP does not name the dependent indexes and views
 constexpr std::string_view kAnyView = "y";
-constexpr std::string_view kFirstRights = "z";  // with which things are created
-constexpr std::string_view kFreeNames = "w";    // of routines and types, which an extension may bring
-constexpr std::size_t kColumnMarksMax = 4'096;  // of one statement; beyond, it needs its relations as a whole
+constexpr std::string_view kFirstRights = "z";  // default privileges
+constexpr std::string_view kFreeNames = "w";    // routine and type names that an extension may claim
+constexpr std::size_t kColumnMarksMax = 4'096;  // per statement; beyond it, whole relations are needed
 
 bool is_routine_or_type(ObjectKind kind) {
   return kind == ObjectKind::kType || kind == ObjectKind::kDomain || kind == ObjectKind::kFunction;
@@ -54,12 +53,12 @@ bool changes_object(ActionKind kind) {
   }
 }
 
-// What cannot be followed by names.
+// Why the action's footprint cannot be derived from names; empty if it can.
 std::string why_opaque(const Action& action) {
-  if (action.kind == ActionKind::kUnknown) return action.note;
+  if (action.kind == ActionKind::kUnknown) return describe_detail(action);
   if (action.kind == ActionKind::kOpaque) {
     const bool of_table = !action.on.name.empty() || action.object.kind == ObjectKind::kTable;
-    return of_table ? "" : action.note;
+    return of_table ? "" : describe_detail(action);
   }
   switch (action.object.kind) {
     case ObjectKind::kExtension:
@@ -67,7 +66,7 @@ std::string why_opaque(const Action& action) {
     case ObjectKind::kRole:
     case ObjectKind::kOther:
       if (!changes_object(action.kind)) return "";
-      return "concerns " + describe(action.object) + ", and what needs it cannot be told from names";
+      return "affects " + describe(action.object) + ", whose dependents cannot be determined";
     default:
       return "";
   }
@@ -79,7 +78,7 @@ class Tracks {
 
   Footprint footprint;
 
-  // `text`: of a statement of PostgreSQL; else empty.
+  // `text` is the statement for PostgreSQL, and empty otherwise.
   void follow(const Meaning& meaning, std::string_view text) {
     // A query, or code: every relation that it names.
     const bool reads = !std::ranges::all_of(meaning.actions, is_structural);
@@ -88,7 +87,7 @@ class Tracks {
     if (named_ && named_->size() * meaning.names.size() > kColumnMarksMax) named_.reset();
     for (const Action& action : meaning.actions) follow(action);
     for (const Action& action : meaning.actions) {
-      if (action.note == kReadsInBody) need(kRows, action.object);  // now, not when a routine is called
+      if (action.detail == ActionDetail::kReadInBody) need(kRows, action.object);  // now, not when a routine is called
     }
     for (const ObjectName& name : meaning.names) {
       if (is_routine_or_type(name.kind)) {
@@ -111,12 +110,13 @@ class Tracks {
   }
 
  private:
-  // It says all that it looks at: what else the statement names, it only refers to.
+  // Whether the action lists everything that it inspects, so that other names in the statement are only references.
   static bool is_structural(const Action& action) {
     switch (action.kind) {
       case ActionKind::kCreate:
         return action.object.kind == ObjectKind::kIndex ||
-               (action.object.kind == ObjectKind::kTable && action.note != "AS" && !action.parts.empty());
+               (action.object.kind == ObjectKind::kTable && action.detail != ActionDetail::kAsQuery &&
+                !action.parts.empty());
       case ActionKind::kAddColumn:
       case ActionKind::kDropColumn:
       case ActionKind::kAlterColumnType:
@@ -133,7 +133,7 @@ class Tracks {
       case ActionKind::kRestrict:
         return true;
       default:
-        return action.note == kCommentsColumn || action.note == kReadsInBody;
+        return action.detail == ActionDetail::kColumnComment || action.detail == ActionDetail::kReadInBody;
     }
   }
 
@@ -142,7 +142,7 @@ class Tracks {
     std::string what(1, aspect);
     what += of.name;
     if (!detail.empty()) (what += '\n') += detail;
-    // Where the directory has made it, a name without a schema is of `public`; else the session may say another one.
+    // An unqualified name is in `public` if the directory created it. Otherwise the session may resolve it elsewhere.
     const std::string schema = of.schema.empty() && before_.exists(of) ? "public" : of.schema;
     const bool needed = &marks == &footprint.needs;
     if (!seen_.insert((needed ? 'n' : 'c') + what + '\n' + schema).second) return;
@@ -163,25 +163,25 @@ class Tracks {
     }
   }
 
-  // That of a partition is its table's.
+  // A partition's column is also its parent's.
   void need_column(const ObjectName& table, const std::string& column) {
     need(kColumn, table, column);
     if (const KnownTable* known = before_.table(table)) need(kColumn, known->parent, column);
   }
 
-  // An expression beside the column may spell a value of its type.
+  // An expression that uses the column may contain a literal of its type.
   void need_values(const ObjectName& table, const std::string& column) {
     need_column(table, column);
     if (const KnownColumn* known = before_.column(table, column)) need(kOther, type_named(known->type));
   }
 
-  // What the statement at hand looks at.
+  // The columns that the current statement reads.
   void need_named(const ObjectName& table) {
     if (!named_) return need(kShape, table);
     for (const std::string& column : *named_) need_values(table, column);
   }
 
-  // New rows have values of the table's types, meet its keys, and refer to rows of others.
+  // New rows depend on the table's types and keys, and on the rows that they reference.
   void need_for_rows(const ObjectName& table) {
     need(kKeys, table);
     need(kTwice, table);
@@ -191,7 +191,7 @@ class Tracks {
     for (const auto& [name, constraint] : known->constraints) need(kRows, constraint.other);
   }
 
-  // The columns of INCLUDE, of a right, of a new column's CHECK.
+  // The columns of INCLUDE, of a column privilege, or of a new column's CHECK.
   void need_parts(const ObjectName& table, const Action& action) {
     for (const Action& part : action.parts) need_columns(table, part.columns);
   }
@@ -210,13 +210,13 @@ class Tracks {
       footprint.only_provides = footprint.only_provides && provides;
       if (object.kind == ObjectKind::kExtension) mark_any(footprint.needs, kFreeNames);
     }
-    if (action.note == kReadsInBody) {
+    if (action.detail == ActionDetail::kReadInBody) {
       need(kItself, object);
       for (const std::string& word : action.columns) need(kColumn, object, word);
       return;
     }
-    if (action.note == kDefaultPrivileges) return mark_any(footprint.changes, kFirstRights);
-    if (action.note == kCommentsColumn) {
+    if (action.detail == ActionDetail::kDefaultPrivileges) return mark_any(footprint.changes, kFirstRights);
+    if (action.detail == ActionDetail::kColumnComment) {
       need(kItself, action.other);
       need_columns(action.other, action.columns);
       return change(kPart, action.other, "\n" + action.columns.front());
@@ -226,7 +226,7 @@ class Tracks {
     }
     if (is_routine_or_type(object.kind)) {
       need(kOther, object);
-      if (object.kind != ObjectKind::kFunction) need(kItself, object);  // a table's rows are a type of its name
+      if (object.kind != ObjectKind::kFunction) need(kItself, object);  // a table also defines a row type
       if (takes_away(action)) mark_any(footprint.changes, kFreeNames);
       if (changes_object(action.kind)) change(kOther, object);
       if (action.kind == ActionKind::kRename && action.part.empty()) {
@@ -235,7 +235,7 @@ class Tracks {
       for (const Action& part : action.parts) follow(part);
       return;
     }
-    if (!action.on.name.empty() && object.kind != ObjectKind::kIndex) {  // a trigger, policy or rule, or rights
+    if (!action.on.name.empty() && object.kind != ObjectKind::kIndex) {  // a trigger, policy, rule or privilege
       need(is_routine_or_type(action.on.kind) ? kOther : kItself, action.on);
       if (action.kind == ActionKind::kGrant || action.kind == ActionKind::kRestrict) {
         change(kRights, action.on);
@@ -263,7 +263,7 @@ class Tracks {
         if (action.part.empty()) {
           change(kItself, object);
           change(kItself, {object.kind, object.schema, action.new_name});
-        } else if (action.note == "constraint") {
+        } else if (action.detail == ActionDetail::kConstraint) {
           change(kPart, object, action.part);
           change(kPart, object, action.new_name);
         } else {
@@ -364,7 +364,7 @@ class Tracks {
     for (const std::string& name : *names) change(kPart, table, name);
   }
 
-  // Its indexes go with it, and a view that reads it would keep it.
+  // Its indexes are dropped with it, and a dependent view would prevent the drop.
   void take(const ObjectName& object) {
     mark_any(footprint.needs, kAnyIndex);
     mark_any(footprint.needs, kAnyView);
@@ -381,12 +381,12 @@ class Tracks {
     if (action.object.kind == ObjectKind::kIndex) {
       need(kItself, action.on);
       std::vector<std::string> columns = action.columns;
-      if (!action.computed_from.empty()) std::erase(columns, "");  // what its expressions name is known
+      if (!action.computed_from.empty()) std::erase(columns, "");  // the columns of its expressions are known
       columns.insert(columns.end(), action.computed_from.begin(), action.computed_from.end());
       need_columns(action.on, columns);
       for (const std::string& column : action.computed_from) need_values(action.on, column);
       need_parts(action.on, action);
-      if (const KnownIndex* old = last_index(action.object)) {  // its name is free when its table or column is gone
+      if (const KnownIndex* old = last_index(action.object)) {  // dropping its table or column frees the name
         need(kItself, old->table);
         need(kPart, old->table, action.object.name);  // or its constraint
         need_columns(old->table, old->columns);
@@ -397,7 +397,7 @@ class Tracks {
       if (action.constraint == ConstraintKind::kUnique) change(kKeys, action.on);
       return;
     }
-    need(kOther, action.object);       // its rows are a type of its name
+    need(kOther, action.object);       // a table also defines a row type
     if (!action.other.name.empty()) {  // LIKE, INHERITS, PARTITION OF
       need(kItself, action.other);
       need(kShape, action.other);
@@ -430,15 +430,15 @@ class Tracks {
 
   const Schema& before_;
   std::unordered_set<std::string> seen_;
-  std::optional<std::vector<std::string>> named_;  // columns_named_by() the statement at hand
+  std::optional<std::vector<std::string>> named_;  // columns_named_by() the current statement
 };
 
 std::string why(const std::string& what, const ObjectName& shown) {
-  if (what == kFirstRights) return "one sets the default privileges of what the other creates";
-  if (what == kFreeNames) return "the extension may bring a routine or type of a name that the other one frees";
+  if (what == kFirstRights) return "one sets the default privileges for objects that the other creates";
+  if (what == kFreeNames) return "the extension may install a routine or type under a name that the other one frees";
   if (what == kAnyIndex) return "the later one also drops the indexes of what it drops";
-  if (what == kAnyView || what.front() == kReaders) return "the later one may need that the view is gone";
-  return "both name " + describe(shown);
+  if (what == kAnyView || what.front() == kReaders) return "the later one may require the view to be dropped first";
+  return "both use " + describe(shown);
 }
 
 }  // namespace
@@ -450,7 +450,7 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
     const bool has_text = dialect == Dialect::kPostgres && i < statements.size();
     tracks.follow(meanings[i], has_text ? statements[i].text : std::string_view());
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
-    // Its statements are read from tokens, not from a tree: any word may be a table's name.
+    // SQLite statements are read from tokens, not from a tree, so any word may be a table name.
     const ActionKind kind = meanings[i].actions.front().kind;
     const bool alters = kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
     Lexer lexer(dialect, statements[i].text);

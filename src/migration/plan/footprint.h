@@ -1,9 +1,9 @@
-// footprint.h - what a migration, or a statement, needs and what it changes: so which others must keep their order.
+// footprint.h - what a migration or statement needs and changes, and therefore which others it cannot be reordered
+// with.
 //
-// The one rule of what may change places, for a plan that leaves a migration out and for a split that moves a
-// statement. Two of them keep their order if one changes what the other needs or changes: a relation, one of its
-// columns, its keys, its rows, a type, a routine. If what one of them does cannot be told (opaque code, what is not
-// understood, what provides names that nobody can see: extensions, roles, schemas), it keeps its place among all. Pure.
+// Used both by plans that defer a migration and by `split`. Two footprints conflict if one changes what the other needs
+// or changes: a relation, a column, keys, rows, a type or a routine. One with unknown effects (opaque code, unparsed
+// SQL, or extensions, roles and schemas, which provide names invisibly) conflicts with all others. Pure.
 #pragma once
 
 #include <cstddef>
@@ -26,26 +26,26 @@ struct Footprint {
     std::string schema;  // empty: may be any
     ObjectName shown;
   };
-  std::string opaque;         // why it cannot be told what it touches; empty: it can
-  bool only_provides = true;  // that is a new schema, role or extension: later ones may need it, and it needs none
+  std::string opaque;         // why its effects are unknown; empty if they are known
+  bool only_provides = true;  // a new schema, role or extension: needs nothing earlier
   std::vector<Mark> needs;
   std::vector<Mark> changes;
 };
 
-// `before`: the schema as the migration finds it.
+// `before` is the schema before the migration.
 Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Meaning>& meanings,
                        const Schema& before);
 
-// Footprints that were added, each known by a number, and which of them belongs together with another one.
+// A set of numbered footprints that can be searched for conflicts.
 class Footprints {
  public:
   void add(std::size_t number, const Footprint& footprint);
 
   struct Tie {
     std::size_t number = 0;
-    std::string why;  // "both name table users"
+    std::string why;  // "both use table users"
   };
-  // The first that was added of those that must keep their order with it.
+  // The earliest added footprint that conflicts with this one.
   [[nodiscard]] std::optional<Tie> find(const Footprint& footprint) const;
 
  private:
@@ -54,19 +54,19 @@ class Footprints {
     std::size_t number = 0;
     ObjectName shown;
   };
-  // What is marked -> schema -> the first that marks it; under "*" the first of whatever schema.
+  // mark -> schema -> first footprint with that mark. The schema "*" holds the first in any schema.
   using Marked = std::map<std::string, std::map<std::string, Entry>>;
   void add(Marked& to, const Footprint::Mark& mark, std::size_t number) const;
   static void look(const Marked& among, const Footprint::Mark& mark, std::optional<Entry>& best);
 
   std::size_t count_ = 0;
   std::optional<Entry> first_;                           // of all
-  std::optional<std::pair<Entry, std::string>> opaque_;  // the first of those, and why
+  std::optional<std::pair<Entry, std::string>> opaque_;  // the first opaque one, and why
   Marked needs_;
   Marked changes_;
 };
 
-// Empty: `earlier` may run after `later`. Else why not: "both name table users".
+// Why `earlier` cannot run after `later`, such as "both use table users"; empty if it can.
 std::string why_in_order(const Footprint& earlier, const Footprint& later);
 
 }  // namespace syzygy

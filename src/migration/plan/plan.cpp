@@ -8,16 +8,15 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
-#include "migration/plan/doors.h"
 #include "migration/plan/footprint.h"
+#include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_question.h"
 #include "migration/schema/search_path.h"
+#include "migration/sql/deduplication.h"
 #include "migration/sql/hidden_characters.h"
-#include "migration/sql/like_statements.h"
 #include "migration/sql/newer_syntax.h"
 #include "migration/sql/sqlite_replay.h"
-#include "migration/sql/syntax_error.h"
-#include "migration/stage/told_stage.h"
+#include "migration/stage/deduplicated_stage.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy {
@@ -36,15 +35,15 @@ std::unexpected<Error> refuse(std::string reason, std::string message, std::map<
 }
 
 std::unexpected<Error> stopped() {
-  return failure(ErrorCode::kCancelled, "STOPPED", "stopped while the plan was made: nothing was begun");
+  return failure(ErrorCode::kCancelled, "STOPPED", "interrupted while planning; nothing was applied");
 }
 
-// What has no stage of its own runs in whichever comes first.
+// A migration without a stage of its own runs in whichever stage comes first.
 bool takes_any(const StageDecision& decision) {
   return decision.source == StageSource::kNoStatements || decision.source == StageSource::kBeforeStages;
 }
 
-// REQUIRES: the stage is known, or all are asked for.
+// REQUIRES: the migration's stage is known, or `asked` is kAll.
 bool wanted(PlanStage asked, const StageDecision& decision) {
   return asked == PlanStage::kAll || takes_any(decision) ||
          (asked == PlanStage::kPreDeploy) == (decision.stage == Stage::kPreDeploy);
@@ -57,7 +56,7 @@ std::string named(const StepId& id, const StageDecision& decision) {
 
 bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.value.contains('@'); }
 
-// One direction of one migration, cut, read and judged.
+// One direction of a migration, split into statements and analysed.
 struct Read : ReadStatements {
   TransactionMode mode;
   Footprint footprint;
@@ -87,7 +86,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.file = script.path;
   const TransactionMode mode = read.mode;
   std::tie(planned.statements, planned.meanings) = std::move(read).whole();
-  if (mode.unwrap) {  // only settings stand before it, which are all told
+  if (mode.unwrap) {  // only settings precede it, and those are never deduplicated
     planned.statements.erase(planned.statements.begin() + static_cast<std::ptrdiff_t>(mode.begin));
     planned.statements.pop_back();
     planned.meanings.erase(planned.meanings.begin() + static_cast<std::ptrdiff_t>(mode.begin));
@@ -104,43 +103,44 @@ bool vouches(const Statement& statement, std::string_view rule) {
   });
 }
 
-// What the server would take for a letter, and nobody can see, is told before anybody waits for it.
+// Reports invisible characters before a round starts, so that no party waits for a plan that will fail.
 Result<void> check_characters(const PlanRequest& request, const Script& script, const Read& read) {
   for (const Statement& statement : read.statements) {
     const auto hidden = hidden_character(request.dialect, statement.text);
     if (!hidden || vouches(statement, "hidden-character")) continue;
     const Place place = place_in(statement, hidden->offset);
-    return refuse("SQL_HIDDEN_CHARACTER",
-                  at(script.path, place) + ": " + hidden->name +
-                      " stands where SQL has names and operators, and the server would take it for a letter: write " +
-                      hidden->instead +
-                      " there. Where it is meant, write above the statement: -- syzygy:ignore hidden-character because "
-                      "...\nThe statement: " +
-                      legible(statement.text.substr(0, kShownBytesMax)),
-                  {{"file", script.path}, {"line", std::to_string(place.line)}});
+    return refuse(
+        "SQL_HIDDEN_CHARACTER",
+        at(script.path, place) + ": " + hidden->name +
+            " appears outside a string or comment, where the server would treat it as a letter; replace it with " +
+            hidden->instead +
+            ". If it is intentional, add above the statement: -- syzygy:ignore hidden-character because ...\nThe "
+            "statement: " +
+            legible(statement.text.substr(0, kShownBytesMax)),
+        {{"file", script.path}, {"line", std::to_string(place.line)}});
   }
   return {};
 }
 
-// "m/0002_x.sql:3:1: is not understood ...": what no server reads, told before anybody waits for it. Newer syntax is
-// not ours to refuse; nor is what somebody vouches for, as for syzygy lint.
+// Reports invalid SQL before a round starts. Newer syntax is accepted, as is a statement with a `syzygy:ignore`
+// comment.
 Result<void> check_syntax(const Script& script, const Read& read) {
   if (script.stage) return {};
   for (std::size_t i = 0; i < read.meanings.size(); ++i) {
     const Action& action = read.meanings[i].actions.front();
-    const bool for_mysql = action.kind == ActionKind::kUnknown && action.note.starts_with(kForMysql);
-    const bool broken = for_mysql || is_syntax_error(action);
+    const bool for_mysql = action.detail == ActionDetail::kMysqlSyntax;
+    const bool broken = for_mysql || action.detail == ActionDetail::kSyntaxError;
     if (!broken || vouches(read.statements[i], "not-understood") || vouches(read.statements[i], "syntax-error"))
       continue;
     const Place place = place_in(read.statements[i], read.meanings[i].stopped_at);
     if (for_mysql) {
-      return refuse("SQL_OF_MYSQL", at(script.path, place) + ": this " + action.note,
+      return refuse("SQL_OF_MYSQL", at(script.path, place) + ": this statement " + describe_detail(action),
                     {{"file", script.path}, {"line", std::to_string(place.line)}});
     }
     return refuse("SQL_BROKEN",
-                  at(script.path, place) + ": broken SQL: this " + action.note +
-                      ". Where the server reads it all the same, write above the statement: -- syzygy:ignore "
-                      "not-understood because ...\nThe statement: " +
+                  at(script.path, place) + ": invalid SQL: this statement " + describe_detail(action) +
+                      ". If the server does accept it, add above the statement: -- syzygy:ignore not-understood "
+                      "because ...\nThe statement: " +
                       legible(read.statements[i].text.substr(0, kShownBytesMax)),
                   {{"file", script.path}, {"line", std::to_string(place.line)}});
   }
@@ -155,8 +155,7 @@ class Planner {
   Result<MigrationPlan> make(const std::vector<AppliedStep>& applied) {
     for (const AppliedStep& step : applied) applied_.emplace(step.id, &step);
     if (request_.to && request_.revert_to) {
-      return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
-                     "--to and --revert-to were both given; one goes forwards, the other back: give one of them");
+      return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID", "--to and --revert-to cannot be used together");
     }
     for (const auto& [id, step] : applied_) {
       if (find_migration(migrations_, id) == nullptr && !has_newer_text(id)) {
@@ -168,7 +167,7 @@ class Planner {
     }
     if (auto same = check_unchanged(); !same) return std::unexpected(same.error());
     auto done = request_.revert_to ? backwards() : forwards();
-    if (request_.quit.stop_requested()) return stopped();  // a replay that was broken off tells no stage
+    if (request_.quit.stop_requested()) return stopped();  // stages from an interrupted replay are unreliable
     if (!done) return std::unexpected(done.error());
 
     result_.plan.target = request_.target;
@@ -182,7 +181,7 @@ class Planner {
   }
 
  private:
-  // "R__views@5d41402abc4b" is applied, and the directory has another text of R__views.
+  // True if "R__views@5d41402abc4b" is applied and the directory has a different version of R__views.
   [[nodiscard]] bool has_newer_text(const StepId& id) const {
     const auto at = id.value.find('@');
     return at != std::string::npos && std::ranges::any_of(migrations_, [&](const Migration& migration) {
@@ -192,18 +191,18 @@ class Planner {
   }
 
   [[nodiscard]] std::unexpected<Error> unknown_step(std::string_view flag, const StepId& id) const {
-    std::string known = migrations_.empty() ? "holds no migrations"
+    std::string known = migrations_.empty() ? "contains no migrations"
                         : migrations_.size() == 1
-                            ? "holds only " + migrations_.front().id.value
-                            : "holds " + migrations_.front().id.value + " to " + migrations_.back().id.value;
+                            ? "contains only " + migrations_.front().id.value
+                            : "contains " + migrations_.front().id.value + " to " + migrations_.back().id.value;
     return failure(
         ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
-        std::string(flag) + " " + printable(id.value) + " names no migration of the directory, which " + known +
-            (flag == "--revert-to" ? "; name one of these, or zero to revert everything" : "; name one of these"),
+        std::string(flag) + " " + printable(id.value) + " is not a migration in the directory, which " + known +
+            (flag == "--revert-to" ? "; use one of these, or zero to revert everything" : "; use one of these"),
         {{"id", id.value}});
   }
 
-  // The file that has the text now with which this one's number was applied.
+  // The file that now has the text that was applied under this migration's number.
   [[nodiscard]] const Migration* moved_from(const Migration& changed) const {
     const std::string& content = applied_.at(changed.id)->content;
     const auto found = std::ranges::find_if(migrations_, [&](const Migration& one) {
@@ -225,11 +224,12 @@ class Planner {
     if (changed.empty()) return {};
     const Migration& first = *changed.front();
     if (const Migration* moved = moved_from(first)) {
-      return refuse("STEP_RENUMBERED",
-                    first.up.path + ": what was applied as migration " + first.id.value + " is " + moved->up.path +
-                        " now, and would run a second time; this file has taken its number. Give that one the number " +
-                        first.id.value + " again, and this one a number above all that are applied",
-                    {{"id", first.id.value}, {"file", first.up.path}, {"moved", moved->up.path}});
+      return refuse(
+          "STEP_RENUMBERED",
+          first.up.path + ": the file that was applied as migration " + first.id.value + " has been renumbered to " +
+              moved->up.path + " and would run a second time, and this file has taken its number. Restore the number " +
+              first.id.value + " to that file, and give this one a number higher than every applied migration",
+          {{"id", first.id.value}, {"file", first.up.path}, {"moved", moved->up.path}});
     }
     std::string others;
     for (std::size_t i = 1; i < changed.size(); ++i) {
@@ -239,14 +239,14 @@ class Planner {
       }
       others += (i == 1 ? "" : ", ") + changed[i]->id.value;
     }
-    return refuse(
-        "STEP_CHANGED",
-        first.up.path + ": migration " + first.id.value + " was changed after it was applied (its checksum is now " +
-            first.up.content.substr(0, 12) + ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
-            "); restore the file and write the change as a new migration, or, if the database already is as the "
-            "file says, accept it: syzygy history accept " +
-            first.id.value + " --reason \"...\"" + (others.empty() ? "" : " (the same holds for " + others + ")"),
-        {{"id", first.id.value}, {"file", first.up.path}});
+    return refuse("STEP_CHANGED",
+                  first.up.path + ": migration " + first.id.value +
+                      " was changed after it was applied (its checksum is now " + first.up.content.substr(0, 12) +
+                      ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
+                      "); restore the file and make the change in a new migration, or, if the database already matches "
+                      "the file, run: syzygy history accept " +
+                      first.id.value + " --reason \"...\"" + (others.empty() ? "" : " (also changed: " + others + ")"),
+                  {{"id", first.id.value}, {"file", first.up.path}});
   }
 
   // --- forwards
@@ -258,31 +258,31 @@ class Planner {
     StageDecision decision;
   };
 
-  // What went before it and must not lie below what is applied: a file that another branch brought in late.
+  // Rejects a pending migration that precedes an applied one, as when a branch is merged late.
   [[nodiscard]] Result<void> check_order(const Pending& pending) const {
     if (request_.allow_out_of_order || pending.decision.source == StageSource::kNoStatements) return {};
     const StepId& id = pending.migration->id;
     const AppliedStep* highest_step = nullptr;
     bool all_pre_deploy = true;
     for (auto above = applied_.upper_bound(id); above != applied_.end(); ++above) {
-      if (is_repeatable(above->first)) continue;  // those come after all that have numbers, whenever they ran
+      if (is_repeatable(above->first)) continue;  // repeatable migrations sort last, whenever they ran
       highest_step = above->second;
       all_pre_deploy = all_pre_deploy && above->second->stage == Stage::kPreDeploy;
     }
-    // A pre-deploy plan left it out, and went on: then all that is applied above it is pre-deploy.
+    // If a pre-deploy plan deferred it, every later applied migration is pre-deploy.
     const bool may_have_waited =
         pending.decision.stage == Stage::kPostDeploy || pending.decision.source == StageSource::kBeforeStages;
     const bool was_held_back = may_have_waited && all_pre_deploy;
     if (highest_step == nullptr || was_held_back) return {};
     const StepId& highest = highest_step->id;
     return refuse("OUT_OF_ORDER",
-                  pending.migration->up.path + ": migration " + id.value + " is not applied, but lies below " +
+                  pending.migration->up.path + ": migration " + id.value + " is pending, but the later migration " +
                       highest.value +
-                      ", which is; give it a number above that, or apply it late with --allow-out-of-order",
+                      " is already applied; give it a higher number, or apply it with --allow-out-of-order",
                   {{"id", id.value}, {"file", pending.migration->up.path}, {"applied", highest.value}});
   }
 
-  // The very text is applied under a number that no file has any more: it would run a second time.
+  // Rejects a migration whose text is already applied under a number that no file has any more.
   [[nodiscard]] Result<void> check_number(const Migration& migration, const Read& read) const {
     if (migration.repeatable || read.statements.empty()) return {};
     for (const StepId& gone : result_.not_in_directory) {
@@ -292,51 +292,52 @@ class Planner {
       const auto at = path.find(id, path.rfind('/') + 1);
       const std::string back = at == std::string::npos ? "" : std::string(path).replace(at, id.size(), gone.value);
       return refuse("STEP_RENUMBERED",
-                    path + ": the same text is applied under the number " + gone.value +
-                        ", which no file has any more: migration " + id + " is that one, renumbered, and would run a " +
-                        "second time. Give it its number back" + (back.empty() ? "" : ": mv " + path + " " + back) +
-                        "\nIf it is to run again, change its text: a comment will do",
+                    path + ": the same text is already applied as migration " + gone.value +
+                        ", whose file no longer exists. It appears to have been renumbered to " + id +
+                        " and would run a second time. Restore its number" +
+                        (back.empty() ? "" : ": mv " + path + " " + back) +
+                        "\nTo run it again on purpose, change its text, for example by adding a comment",
                     {{"id", id}, {"file", path}, {"applied", gone.value}});
     }
     return {};
   }
 
-  // The stage of a migration, by what those before it in the directory make: whether they are applied does not matter.
-  // REQUIRES: asked for in the order of the directory.
+  // Decides a migration's stage from the earlier migrations in the directory, whether or not they are applied.
+  // REQUIRES: called in directory order.
   StageDecision decide(const Migration& migration, Read& read) {
     const auto index = static_cast<std::size_t>(&migration - migrations_.data());
     for (; decided_ < index; ++decided_) {
       const Migration& earlier = migrations_[decided_];
       schema_.begin_migration();
       if (request_.dialect == Dialect::kSqlite) {
-        for (const Meaning& meaning : judged(earlier, Read{})) schema_.apply(meaning);
+        for (const Meaning& meaning : classified(earlier, Read{})) schema_.apply(meaning);
       } else {
         replay(earlier);
       }
     }
     ++decided_;
-    // Those in `read` are for whoever runs the statements, in a session whose path may be another one.
+    // The meanings in `read` are for the applier, whose session may have a different search_path.
     std::vector<Meaning> of_project;
     if (!migration.schema.empty()) {
       of_project = read.meanings;
       qualify(request_.dialect, of_project, schema_, migration.schema);
     }
     const std::vector<Meaning>& named = migration.schema.empty() ? read.meanings : of_project;
-    // SQLite's effect: of names as they are written
-    const std::vector<Meaning>& meanings = migration.schema.empty() ? judged(migration, read) : of_project;
+    // SQLite's net effects use names as written.
+    const std::vector<Meaning>& meanings = migration.schema.empty() ? classified(migration, read) : of_project;
     qualify(request_.dialect, read.meanings, schema_);
     if (request_.stage != PlanStage::kAll) {
       read.footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
-    // Stopped meanwhile: make() says why there is no plan. Or a baseline that stands for what is there: nobody asks.
+    // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
     if (meanings.size() != read.statements.size()) return {};
-    if (migration.repeatable) schema_.assume_anything();  // what it made when it had another text
+    if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
     const auto said =
-        judge(meanings, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
+        classify(meanings, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
     return decide_stage(migration, migration.up, read.statements, meanings, said, request_.stages, read.times);
   }
 
-  // What an earlier one does to the schema. One that cannot be read may have done anything.
+  // Applies an earlier migration to the schema. An unreadable one may have done anything.
   void replay(const Migration& earlier) {
     auto statements = statements_of(request_.dialect, earlier.up);
     if (!statements) return schema_.assume_anything();
@@ -346,19 +347,20 @@ class Planner {
     for (const Meaning& meaning : read.meanings) schema_.apply(meaning);
   }
 
-  // The same for a revert, which asks from the end: all up to it are decided at the first question.
+  // decide() for reverts, which go backwards: the first call decides every migration up to this one.
   const StageDecision& decision_of(const Migration& migration) {
     const auto index = static_cast<std::size_t>(&migration - migrations_.data());
     while (decisions_.size() <= index) {
       auto read = read_script(request_, migrations_[decisions_.size()].up);
-      Read unread;  // its error is told to whoever applies it
+      Read unread;  // its error is reported when it is applied
       decisions_.push_back(decide(migrations_[decisions_.size()], read ? *read : unread));
     }
     return decisions_[index];
   }
 
-  // What its stage is decided by: of SQLite the effect of the whole migration, which those before it are needed for.
-  [[nodiscard]] const std::vector<Meaning>& judged(const Migration& migration, const Read& read) {
+  // The meanings that determine the stage. For SQLite these are the net effects, which need a replay of earlier
+  // migrations.
+  [[nodiscard]] const std::vector<Meaning>& classified(const Migration& migration, const Read& read) {
     if (request_.dialect != Dialect::kSqlite) return read.meanings;
     for (const auto index = static_cast<std::size_t>(&migration - migrations_.data()); effects_.size() <= index;) {
       const Migration& next = migrations_[effects_.size()];
@@ -377,8 +379,8 @@ class Planner {
     return effects_[static_cast<std::size_t>(&migration - migrations_.data())];
   }
 
-  // What a baseline stands for: the migrations before it that need not run, since the database has begun, or begins
-  // now, with that baseline. The position of it; nullopt: there is none.
+  // The index of the baseline migration with which the database started, or starts now; nullopt if there is none. The
+  // migrations before it do not run.
   [[nodiscard]] std::optional<std::size_t> begins_with(std::size_t count) const {
     std::optional<std::size_t> last;
     const bool is_new = std::ranges::all_of(applied_, [](const auto& one) { return is_repeatable(one.first); });
@@ -388,7 +390,8 @@ class Planner {
     return last;
   }
 
-  // By the baseline that the database began with; a baseline itself by the migrations that it stands for.
+  // A migration is replaced by the database's baseline; any other baseline is replaced by the migrations that it
+  // covers.
   [[nodiscard]] bool is_replaced(const Migration& migration) const {
     const auto index = static_cast<std::size_t>(&migration - migrations_.data());
     return migration.baseline ? start_ != index : start_ && index < *start_;
@@ -402,7 +405,7 @@ class Planner {
         last = find_migration(migrations_, StepId{request_.to->value + std::string(kBaselineSuffix)});
       if (last == nullptr) return unknown_step("--to", *request_.to);
       count = static_cast<std::size_t>(last - migrations_.data()) + 1;
-      // Flyway's B3__ brings a database to 3 as well.
+      // Flyway's B3__ also brings a database to version 3.
       while (count < migrations_.size() && migrations_[count].baseline &&
              same_id(migrations_[count].id, StepId{last->id.value + std::string(kBaselineSuffix)})) {
         ++count;
@@ -427,8 +430,8 @@ class Planner {
       if (request_.beginning->under_way || !all_alike) stage_ = PlanStage::kAll;
     }
     Blocked blocked;
-    StageQuestion question{.asked = stage_};  // about all files at once, so that they are mended at once
-    std::optional<Error> refused;             // the first of what depends on something that is left out
+    StageQuestion question{.asked = stage_};  // covers all files, so that they can be fixed together
+    std::optional<Error> refused;             // the first dependency on a deferred migration
     for (Pending& pending : all) {
       const Migration& migration = *pending.migration;
       if (auto ordered = check_order(pending); !ordered) return ordered;
@@ -439,7 +442,7 @@ class Planner {
         if (placed) continue;
         if (!refused) refused = std::move(placed.error());
       }
-      // It is one of those that stages_after would settle, with all that went before it: look on as if it had.
+      // stages_after would resolve this migration and all earlier ones. Continue as if it had.
       if (!migration.repeatable) question.settled_after = migration.id;
       blocked = {};
       closed_.clear();
@@ -452,17 +455,17 @@ class Planner {
 
   [[nodiscard]] std::string why_first(const std::vector<Pending>& all) const {
     if (!request_.beginning) return "";
-    if (request_.beginning->under_way) return "the first deployment into this database has begun, and is not through";
+    if (request_.beginning->under_way) return "the first deployment to this database has started and not finished";
     if (!applied_.empty()) return "";
     if (request_.beginning->standing.empty()) return "this database is empty";
-    const StandingThings standing(request_.beginning->standing);
+    const ExistingObjects standing(request_.beginning->standing);
     const bool touched = std::ranges::any_of(
         all, [&](const Pending& one) { return standing.changed_by(one.read.statements, one.read.meanings); });
-    return touched ? "" : "this database has nothing yet that these migrations change";
+    return touched ? "" : "these migrations change nothing that already exists in this database";
   }
 
-  // What is left out, and what stands behind that: by its id the migration that is the reason, directly or through
-  // others; and what each touches.
+  // The deferred migrations and their dependents. `reasons` maps each to the deferred migration that blocks it,
+  // directly or not.
   struct Blocked {
     std::map<StepId, const Pending*, ByValue> reasons;
     std::vector<const Pending*> in_order;
@@ -471,10 +474,10 @@ class Planner {
 
   struct Obstacle {
     const Pending* pending = nullptr;
-    std::string why;  // "both name table users"
+    std::string why;  // "both use table users"
   };
 
-  // What a migration depends on and cannot have.
+  // A deferred migration that this one depends on.
   static std::optional<Obstacle> obstacle_of(const Migration& migration, const Footprint& footprint,
                                              const Blocked& blocked) {
     if (!migration.depends) {
@@ -488,67 +491,68 @@ class Planner {
       const auto found = blocked.reasons.find(id);
       if (found == blocked.reasons.end()) continue;
       const bool direct = same_id(found->second->migration->id, id);
-      return Obstacle{found->second, direct ? "as -- syzygy:depends says" : "through " + id.value};
+      return Obstacle{found->second, direct ? "declared by -- syzygy:depends" : "through " + id.value};
     }
     return std::nullopt;
   }
 
-  struct Door {
+  struct AccessChange {
     const Pending* by = nullptr;
     std::string what;      // "table users"
     const char* how = "";  // "creates"
   };
 
-  // What this plan opens is not left open while a migration that closes it waits.
-  Result<void> check_doors(const Pending& pending, bool waits) {
+  // Rejects a plan that opens access while deferring the migration that closes it.
+  Result<void> check_access(const Pending& pending, bool waits) {
     if (stage_ == PlanStage::kAll) return {};
     auto& mine = waits ? closed_ : opened_;
     const auto& others = waits ? opened_ : closed_;
     for (const Meaning& meaning : pending.read.meanings) {
       for (const Action& action : meaning.actions) {
         const ObjectName& its = action.on.kind == ObjectKind::kNone ? action.object : action.on;
-        const char* how = &its == &action.object ? "creates" : "gives rights to";
+        const char* how = &its == &action.object ? "creates" : "grants privileges on";
         if (action.kind == ActionKind::kAddColumn) how = "adds a column to";
-        if (action.kind == ActionKind::kAlterOther) how = "lets run as its owner";
-        // Rights that an earlier migration gives were meant for the table with that column.
+        if (action.kind == ActionKind::kAlterOther) how = "sets SECURITY DEFINER on";
+        // Privileges granted by an earlier migration were meant for the table including that column.
         const bool only_later = action.kind == ActionKind::kDropColumn;
-        // Many repeat their GRANT ON ALL TABLES in each migration: a table that is about to go has had it.
+        // Many projects repeat GRANT ON ALL TABLES in each migration, so a table that is about to be dropped already
+        // had it.
         if (action.kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable) continue;
-        for (std::string& key : waits ? doors_closed_by(action) : doors_opened_by(action)) {
-          Door door{&pending, its.name.empty() ? "what stands in schema " + its.schema : describe(its), how};
+        for (std::string& key : waits ? access_closed_by(action) : access_opened_by(action)) {
+          AccessChange access{&pending, its.name.empty() ? "the objects in schema " + its.schema : describe(its), how};
           if (const auto other = others.find(key); other != others.end() && !only_later) {
-            return waits ? left_open(other->second, pending) : left_open(door, *other->second.by);
+            return waits ? left_open(other->second, pending) : left_open(access, *other->second.by);
           }
-          mine.try_emplace(std::move(key), std::move(door));
+          mine.try_emplace(std::move(key), std::move(access));
         }
       }
     }
     return {};
   }
 
-  [[nodiscard]] Result<void> left_open(const Door& door, const Pending& waits) const {
+  [[nodiscard]] Result<void> left_open(const AccessChange& access, const Pending& waits) const {
     const Migration& closes = *waits.migration;
-    const std::string& opens = door.by->migration->id.value;
+    const std::string& opens = access.by->migration->id.value;
     return refuse(
         "PLAN_AMBIGUOUS",
-        "migration " + named(closes.id, waits.decision) + " protects " + door.what + ", which " + opens + " " +
-            door.how + ", and " + flag_of(request_.stage) +
-            " leaves it out: until it has run, more would be open than before or afterwards. Let them run "
-            "together: where old code needs nothing that it takes away, write -- syzygy:stage pre_deploy into " +
-            closes.up.path + "; else -- syzygy:stage post_deploy into " + door.by->migration->up.path,
+        "migration " + named(closes.id, waits.decision) + " protects " + access.what + ", which " + opens + " " +
+            access.how + ", but " + flag_of(request_.stage) +
+            " would not apply it, so access would be wider in the meantime than before or afterwards. Run both in the "
+            "same stage: if old code needs nothing that it takes away, add -- syzygy:stage pre_deploy to " +
+            closes.up.path + "; otherwise add -- syzygy:stage post_deploy to " + access.by->migration->up.path,
         {{"id", closes.id.value}, {"file", closes.up.path}, {"depends_on", opens}});
   }
 
-  // How to have the one that is left out first, without hurting the code that runs.
+  // Advice on applying the deferred migration first without breaking running code.
   [[nodiscard]] std::string first_the_other(const Pending& by) const {
     const std::string& id = by.migration->id.value;
     if (by.decision.stage == Stage::kPreDeploy) return "apply " + id + " first: syzygy migrate --pre-deploy --to " + id;
-    return "release them one after the other: " + id +
-           " first, and when no code of the release before it runs, syzygy " + "migrate --post-deploy --to " + id +
-           "; then this one";
+    return "release them separately: ship " + id +
+           " first, and once no code from the previous release is running, run syzygy migrate --post-deploy --to " +
+           id + "; then ship this one";
   }
 
-  // Into the plan, or among those held back.
+  // Adds the migration to the plan, or defers it.
   Result<void> place(Pending& pending, Blocked& blocked) {
     const Migration& migration = *pending.migration;
     const Footprint footprint = stage_ == PlanStage::kAll ? Footprint{} : std::move(pending.read.footprint);
@@ -565,25 +569,24 @@ class Planner {
         return {};
       }
     } else if (!wanted(stage_, pending.decision)) {
-      if (auto closed = check_doors(pending, true); !closed) return closed;
+      if (auto closed = check_access(pending, true); !closed) return closed;
       hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
       return {};
     } else if (obstacle) {
       const Pending& by = *obstacle->pending;
-      return refuse(
-          "PLAN_AMBIGUOUS",
-          "migration " + named(migration.id, pending.decision) + " depends on " + named(by.migration->id, by.decision) +
-              " (" + obstacle->why + "), which " + flag_of(stage_) +
-              " leaves out. If it does not need it, say what it needs with -- syzygy:depends ID ...|none in " +
-              migration.up.path +
-              "; if one of the two stages is wrong, give the right one with -- syzygy:stage; else " +
-              first_the_other(by),
-          {{"id", migration.id.value},
-           {"file", migration.up.path},
-           {"depends_on", by.migration->id.value},
-           {"depends_on_file", by.migration->up.path}});
+      return refuse("PLAN_AMBIGUOUS",
+                    "migration " + named(migration.id, pending.decision) + " depends on " +
+                        named(by.migration->id, by.decision) + " (" + obstacle->why + "), which " + flag_of(stage_) +
+                        " does not apply. If there is no such dependency, declare the real ones with -- syzygy:depends "
+                        "ID ...|none in " +
+                        migration.up.path + "; if either stage is wrong, correct it with -- syzygy:stage; otherwise " +
+                        first_the_other(by),
+                    {{"id", migration.id.value},
+                     {"file", migration.up.path},
+                     {"depends_on", by.migration->id.value},
+                     {"depends_on_file", by.migration->up.path}});
     }
-    if (auto closed = check_doors(pending, false); !closed) return closed;
+    if (auto closed = check_access(pending, false); !closed) return closed;
     result_.steps.push_back(planned(migration, migration.id, Direction::kUp, migration.up, std::move(pending.read),
                                     pending.decision, stage_));
     return {};
@@ -603,7 +606,7 @@ class Planner {
     Left left;
     for (auto entry = applied_.end(); entry != floor;) {
       --entry;
-      if (is_repeatable(entry->first)) continue;  // has no way back: its next text replaces it
+      if (is_repeatable(entry->first)) continue;  // never reverted: its next version replaces it
       if (auto done = revert(*entry->second, left); !done) return done;
     }
     return {};
@@ -618,9 +621,9 @@ class Planner {
     }
     if (applied.stage && *applied.stage != Stage::kUnknown) {
       return StageDecision{inverse(*applied.stage), StageSource::kInverse,
-                           "reverts what was applied as " + std::string(to_string(*applied.stage))};
+                           "reverts a migration applied as " + std::string(to_string(*applied.stage))};
     }
-    // Adopted from another tool, or applied when nobody asked: judged now.
+    // It was adopted from another tool or applied without stages, so infer the stage now.
     auto up = read_script(request_, migration.up);
     if (!up) return std::unexpected(up.error());
     const StageDecision& decision = decision_of(migration);
@@ -629,16 +632,16 @@ class Planner {
       return std::unexpected(StageQuestion{stage_, {{&migration, &decision}}, migration.id}.ask());
     }
     return StageDecision{inverse(decision.stage), StageSource::kInverse,
-                         "reverts what is " + std::string(to_string(decision.stage)) + ", " + decision.why};
+                         "reverts a migration that is " + std::string(to_string(decision.stage)) + ", " + decision.why};
   }
 
-  // Still applied afterwards, among those that were to be reverted.
+  // Migrations in the revert range that stay applied.
   struct Left {
     std::vector<const Migration*> migrations;
-    Footprints touched;  // of those that declare no dependencies, by their positions
+    Footprints touched;  // by index, for those that declare no dependencies
   };
 
-  // One of those that depends on the migration; nullptr: none.
+  // One of those that depends on the migration; nullptr if none does.
   static const Migration* child_in(const Left& left, const Migration& migration, const Footprint& footprint) {
     for (const Migration* later : left.migrations) {
       const auto names_it = [&](const StepId& id) { return same_id(id, migration.id); };
@@ -648,7 +651,7 @@ class Planner {
     return tie ? left.migrations[tie->number] : nullptr;
   }
 
-  // What its up part touches. Only a plan of one stage can leave anything behind.
+  // The footprint of its up migration. Only a single-stage plan can leave migrations applied.
   Result<Footprint> touched_by(const Migration& migration) const {
     if (stage_ == PlanStage::kAll) return Footprint{};
     auto up = read_script(request_, migration.up);
@@ -659,11 +662,11 @@ class Planner {
   Result<void> revert(const AppliedStep& applied, Left& left) {
     const Migration* found = find_migration(migrations_, applied.id);
     if (found == nullptr) {
-      return refuse("REVERT_NOT_IN_DIRECTORY",
-                    "migration " + applied.id.value +
-                        " is applied and would have to be reverted, but this directory lacks "
-                        "it; run the revert with the release that has it",
-                    {{"id", applied.id.value}});
+      return refuse(
+          "REVERT_NOT_IN_DIRECTORY",
+          "migration " + applied.id.value +
+              " must be reverted, but it is not in this directory; run the revert from a release that contains it",
+          {{"id", applied.id.value}});
     }
     const Migration& migration = *found;
     Script down;
@@ -672,15 +675,14 @@ class Planner {
     } else {
       const auto up = statements_of(request_.dialect, migration.up);
       if (!up || !up->empty()) {
-        return refuse(
-            "DOWN_MISSING",
-            migration.up.path + ": migration " + migration.id.value +
-                " has no way back; write one as the directory's format has it (-- syzygy:down, -- +goose Down, "
-                "-- migrate:down, a .down.sql or U file; Atlas has none), or revert only to " +
-                migration.id.value,
-            {{"id", migration.id.value}, {"file", migration.up.path}});
+        return refuse("DOWN_MISSING",
+                      migration.up.path + ": migration " + migration.id.value +
+                          " has no down migration; add one in the directory's format (-- syzygy:down, -- +goose Down, "
+                          "-- migrate:down, or a .down.sql or U file; Atlas has none), or revert only to " +
+                          migration.id.value,
+                      {{"id", migration.id.value}, {"file", migration.up.path}});
       }
-      down.path = migration.up.path;  // nothing was done, nothing is to be undone
+      down.path = migration.up.path;  // an empty migration needs no down migration
       down.content = sha256_hex("");
     }
     auto read = read_script(request_, down);
@@ -707,15 +709,15 @@ class Planner {
     } else if (child != nullptr) {
       const auto held = std::ranges::find(result_.held_back, child->id, &HeldBack::id);
       return refuse("REVERT_LEAVES_CHILD",
-                    "the revert of migration " + named(migration.id, *decision) + " would leave " +
-                        named(child->id, held->decision) + " applied, which depends on it, since " + flag_of(stage_) +
-                        " leaves that one out; revert without " + flag_of(stage_) +
-                        ", give one of the two reverts the other stage with -- syzygy:stage in its down part, or, if " +
+                    "reverting migration " + named(migration.id, *decision) + " would leave its dependent " +
+                        named(child->id, held->decision) + " applied, because " + flag_of(stage_) +
+                        " does not revert that one. Revert without " + flag_of(stage_) +
+                        ", or change the stage of either revert with -- syzygy:stage in its down migration, or, if " +
                         child->id.value + " does not need " + migration.id.value +
-                        ", say what it needs with -- syzygy:depends ID ...|none",
+                        ", declare its dependencies with -- syzygy:depends ID ...|none",
                     {{"id", migration.id.value}, {"file", down.path}, {"child", child->id.value}});
     }
-    // The history is asked by the id that it holds, which may be spelled otherwise than the directory's.
+    // Use the id as the history spells it, which may differ from the directory's spelling.
     result_.steps.push_back(
         planned(migration, applied.id, Direction::kDown, down, std::move(*read), std::move(*decision), stage_));
     return {};
@@ -724,15 +726,15 @@ class Planner {
   const std::vector<Migration>& migrations_;
   SqliteReplay replay_;
   std::vector<std::vector<Meaning>> effects_;  // of SQLite, by migration
-  Schema schema_;                              // as the first `decided_` migrations make it
+  Schema schema_;                              // after the first `decided_` migrations
   std::size_t decided_ = 0;
   std::vector<StageDecision> decisions_;
-  std::map<std::string, Door> opened_;  // by the plan
-  std::map<std::string, Door> closed_;  // by what it leaves out
+  std::map<std::string, AccessChange> opened_;  // by the plan
+  std::map<std::string, AccessChange> closed_;  // by deferred migrations
   const PlanRequest& request_;
-  PlanStage stage_;  // the one that was asked for, or all: see forwards()
+  PlanStage stage_;  // as requested, or kAll: see forwards()
   AppliedById applied_;
-  std::optional<std::size_t> start_;  // the baseline that this database began with, or begins with now
+  std::optional<std::size_t> start_;  // see begins_with()
   MigrationPlan result_;
 };
 

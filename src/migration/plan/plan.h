@@ -1,8 +1,8 @@
-// plan.h - from a directory and a target's history to what this invocation would apply, in order.
+// plan.h - computes the ordered steps to apply from a directory and a target's history.
 //
-// Pure: no database, no files, no clock. The base Plan is what the parties agree on; beside it stands what the applier
-// needs (the statements, with their places) and what a person wants to see (what is held back, and why). Every refusal
-// is exit 65 and names the migrations, their files, and the way out.
+// Pure: no database, files or clock. The base Plan is what the parties agree on. MigrationPlan adds what the applier
+// needs (statements and their locations) and what the user sees (deferred migrations, with reasons). Every error maps
+// to exit code 65, and names the migrations, their files and a fix.
 #pragma once
 
 #include <cstddef>
@@ -14,17 +14,17 @@
 #include "base/ids.h"
 #include "base/plan.h"
 #include "base/result.h"
-#include "migration/plan/beginning.h"
+#include "migration/plan/first_deployment.h"
 #include "migration/source/source.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy {
 
-// A row of the target's history that stands (applied, not reverted).
+// A migration that the target's history lists as applied and not reverted.
 struct AppliedStep {
   StepId id;                   // as recorded
-  std::string content;         // checksum of the up text when it was applied, or accepted; empty: not known
+  std::string content;         // checksum of the up migration when applied or accepted; empty if unknown
   std::optional<Stage> stage;  // as recorded; nullopt: adopted from another tool
 };
 
@@ -37,12 +37,12 @@ struct PlanRequest {
   bool allow_out_of_order = false;
   OnApplierLost on_applier_lost = OnApplierLost::kStop;
   StageRules stages;
-  std::optional<Beginning> beginning = {};  // nullopt: the application has used the database, or nobody has looked
-  bool for_author = false;    // nothing is to be applied, the files are being written: only they are to be mended
-  std::stop_token quit = {};  // looked at for each statement: then the error is STOPPED
+  std::optional<Beginning> beginning = {};  // nullopt: not a first deployment, or not checked
+  bool for_author = false;                  // checking files under review: errors advise only changes to the files
+  std::stop_token quit = {};                // polled for each statement; the error is STOPPED
 };
 
-// One step, with all that applying it takes.
+// One step, with everything needed to apply it.
 struct PlannedStep {
   Step step;         // equals the base plan's step at the same position
   std::string name;  // "add_email"
@@ -62,12 +62,12 @@ struct HeldBack {
 
 struct MigrationPlan {
   Plan plan;  // no steps: nothing is pending
-  // Why this is the application's first deployment into the database: then a pre-deploy plan that would leave something
-  // out becomes one of both stages. Empty: it is not, or nobody has looked.
+  // Why this is the application's first deployment to the database, in which case a pre-deploy plan includes both
+  // stages. Empty if it is not, or if that was not checked.
   std::string beginning;
   std::vector<PlannedStep> steps;
-  std::vector<HeldBack> held_back;       // left out by the stage that was asked for
-  std::vector<StepId> not_in_directory;  // applied, but the directory lacks them: an older image's normal case
+  std::vector<HeldBack> held_back;       // excluded by the requested stage
+  std::vector<StepId> not_in_directory;  // applied but not in the directory; normal for an older image
   std::optional<StepId> last_known;      // the directory's highest id: what a visit reports
 };
 

@@ -5,7 +5,7 @@
 namespace syzygy {
 namespace {
 
-constexpr std::size_t kNamedMax = 20;  // of which one error says everything
+constexpr std::size_t kNamedMax = 20;  // migrations listed in one error
 
 }  // namespace
 
@@ -15,10 +15,9 @@ Error StageQuestion::ask() const {
   const bool one = about.size() == 1;
   const StepId& first = about.front().migration->id;
   Error error = *about.front().decision->question;
-  error.message = flag_of(asked) + " has to know which stage " +
-                  (one ? "a pending migration belongs to, and it does not tell:"
-                       : std::to_string(about.size()) + " pending migrations belong to, and they do not tell:");
-  std::string halves;  // a file that syzygy split can take apart
+  error.message = flag_of(asked) + " cannot infer the stage of " +
+                  (one ? "a pending migration:" : std::to_string(about.size()) + " pending migrations:");
+  std::string halves;  // a file that syzygy split can divide
   for (std::size_t i = 0; i < std::min(about.size(), kNamedMax); ++i) {
     const auto& [migration, decision] = about[i];
     error.message += "\n  " + migration->id.value + " " + decision->why;
@@ -26,22 +25,22 @@ Error StageQuestion::ask() const {
     if (halves.empty() && sides.contains("pre_deploy") && sides.contains("post_deploy")) halves = migration->up.path;
   }
   if (about.size() > kNamedMax) error.message += "\n  and " + std::to_string(about.size() - kNamedMax) + " more";
-  error.message += "\nAny of these settles it:";
+  error.message += "\nUse any of these:";
   if (!settled_after.empty()) {
-    error.message +=
-        "\n  stages_after = \"" + settled_after.value +
-        "\"\n      for a whole old project, as the first line of syzygy.toml: up to " + settled_after.value +
-        " no stage is asked for, and the next run applies all of it, whatever it drops (or --stages-after " +
-        settled_after.value + ")";
+    error.message += "\n  stages_after = \"" + settled_after.value +
+                     "\"\n      for an existing project, as the first line of syzygy.toml: migrations up to " +
+                     settled_after.value +
+                     " need no stage, and the next run applies all of them, including drops (or --stages-after " +
+                     settled_after.value + ")";
   }
   error.message +=
-      "\n  -- syzygy:stage pre_deploy\n      in the file (or post_deploy); or in syzygy.toml, below "
-      "[stages.override]: \"" +
+      "\n  -- syzygy:stage pre_deploy\n      in the file (or post_deploy); or in syzygy.toml, under [stages.override]: "
+      "\"" +
       first.value + "\" = \"pre_deploy\"";
   if (!halves.empty())
-    error.message += "\n  syzygy split " + halves + "\n      writes the two halves, or says why it cannot";
+    error.message += "\n  syzygy split " + halves + "\n      splits the file by stage, or explains why it cannot";
   error.message += "\n  syzygy migrate\n      without " + flag_of(asked) +
-                   ": applies everything that is pending, in order, and asks for no stage";
+                   ": applies all pending migrations in order, regardless of stage";
   return error;
 }
 
@@ -56,9 +55,8 @@ Error StageQuestion::ask_author() const {
 
 std::string StageQuestion::or_old() const {
   if (settled_after.empty()) return "";
-  return "\nIf all of this is older than your use of stages, say so in the first line of syzygy.toml: stages_after = "
-         "\"" +
-         settled_after.value + "\" (the next run then applies everything up to it, whatever it drops)";
+  return "\nIf these migrations predate your use of stages, add as the first line of syzygy.toml: stages_after = \"" +
+         settled_after.value + "\" (the next run then applies everything up to it, including drops)";
 }
 
 }  // namespace syzygy

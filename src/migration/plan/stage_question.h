@@ -1,5 +1,4 @@
-// stage_question.h - what a plan of one stage asks where pending migrations have none that can be told: about all of
-// them at once, with every way out.
+// stage_question.h - the error of a single-stage plan with ambiguous migrations. It lists them all, with every fix.
 #pragma once
 
 #include <string>
@@ -20,13 +19,13 @@ struct StageQuestion {
 
   PlanStage asked = PlanStage::kPreDeploy;
   std::vector<About> about = {};
-  StepId settled_after = {};  // with stages_after at this id the plan can be made; empty: it would not help
+  StepId settled_after = {};  // a value of stages_after that would fix the plan; empty if none would
 
-  // REQUIRES: about something. The reason and the metadata are those of the first.
+  // REQUIRES: `about` is not empty. The reason and metadata come from its first element.
   [[nodiscard]] Error ask() const;
-  // The same for who writes the files: each by itself, with what to change in it.
+  // The variant for the author of the files: each migration separately, with the change to make in it.
   [[nodiscard]] Error ask_author() const;
-  // The end of a refusal whose cause may be that the project is older than its use of stages; else empty.
+  // A suffix that suggests stages_after, for errors that it could fix; otherwise empty.
   [[nodiscard]] std::string or_old() const;
 };
 

@@ -1,8 +1,7 @@
-// backfill.h - the statement that fills a column of a table in use, as `split` writes it for everybody's tools, and
-// read back by who knows to run it batch by batch. Pure.
+// backfill.h - the statement that backfills a column of a table in use. `split` writes it so that any tool can run it,
+// and the applier recognises it and runs it batch by batch. Pure.
 //
-// What stands in a database's history was written in this form: it is read for ever. A new form is another one beside
-// it.
+// Users' repositories contain this form, so it must be recognised forever. Add a new form; never change this one.
 #pragma once
 
 #include <array>
@@ -13,16 +12,16 @@
 
 namespace syzygy {
 
-// Who keeps the column filled while a backfill runs: a trigger in every row that is written, or nobody, so that a row
-// that is moved behind the backfill's back is still to be filled.
+// Whether a trigger fills the column in rows written during the backfill. Without one, a row that moves to a page
+// already visited needs a final pass.
 enum class Filled : std::uint8_t { kByTrigger, kByNobody };
 
 struct Backfill {
-  std::string table;  // this and the others as SQL spells them
+  std::string table;  // as SQL, like `set` and `where`
   std::string set;    // "total = price * amount"
   std::string where;  // holds for the rows that are still to be filled
   Filled filled = Filled::kByTrigger;
-  std::uint64_t pages = 200;  // in a transaction
+  std::uint64_t pages = 200;  // per transaction
 
   friend bool operator==(const Backfill&, const Backfill&) = default;
 };

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "migration/rewrite/conversion.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/source/formats.h"
 
 namespace syzygy {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 
 namespace syzygy {
 

@@ -21,7 +21,7 @@ bool is_directive(std::string_view line) {
          std::ranges::any_of(kDirectives, [&](std::string_view word) { return body.starts_with(word); });
 }
 
-// Behind the semicolon that ends the statement; `end` itself where none does (the last one, or goose's StatementEnd).
+// The offset after the statement's semicolon; `end` if it has none (the last statement, or goose's StatementEnd).
 std::size_t after_semicolon(Dialect dialect, std::string_view text, std::size_t end, std::size_t limit) {
   Lexer lexer(dialect, text.substr(end, limit - end));
   while (const auto token = lexer.next_visible()) {
@@ -30,7 +30,7 @@ std::size_t after_semicolon(Dialect dialect, std::string_view text, std::size_t 
   return end;
 }
 
-// Behind the line's break, where nothing but spaces and one comment to the line's end follows.
+// The offset after the line break, if only spaces and a line comment follow on the line.
 std::size_t line_rest(std::string_view text, std::size_t from, std::size_t limit) {
   const auto break_at = text.find('\n', from);
   const std::size_t end = break_at == std::string_view::npos ? text.size() : break_at + 1;

@@ -1,8 +1,8 @@
-// chunks.h - a script as pieces that together are the script byte for byte: each statement with the comments and blank
-// lines before it, and the rest of its last line.
+// chunks.h - cuts a script into chunks that preserve its bytes: each statement with the comments and blank lines before
+// it, and the rest of its last line.
 //
-// Splitting moves such pieces, so that what is not rewritten stays as its author formatted it. Directives (our markers,
-// those of goose, dbmate and Atlas) are left out: whoever writes the files anew writes them as well. Pure.
+// `split` moves these chunks, so statements that it does not rewrite keep their formatting. Directives (our markers and
+// those of other tools) are omitted, because the code that writes the new files regenerates them. Pure.
 #pragma once
 
 #include <string>
@@ -25,7 +25,7 @@ struct Chunk {
 struct Chunks {
   std::string header;  // the comments at the very top that a blank line sets apart
   std::vector<Chunk> statements;
-  std::string rest;  // behind the last statement
+  std::string rest;  // after the last statement
 };
 
 // REQUIRES: `statements` are those of `text`.

@@ -1,4 +1,4 @@
-// Columns that come and go, their defaults and NOT NULL.
+// Adding and dropping columns, defaults and NOT NULL.
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -6,12 +6,12 @@
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
 
-// SET NOT NULL without a scan under its lock: a constraint that is proved first.
+// SET NOT NULL without a scan under its lock, by validating a CHECK first.
 void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string column = sql_name(action.part);
   const Validation proof{.table = (table_clause_.only ? "ONLY " : "") + table_of(action),
@@ -35,7 +35,8 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
   pieces.push_back(std::move(set));
 }
 
-// Those of an added column: CHECKs and foreign keys hold from `stage` on, a uniqueness is built at pre-deploy's `step`.
+// The constraints of an added column. CHECKs and foreign keys are added in `stage`; a unique index is built pre-deploy,
+// at `step`.
 bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step, const Action& action) const {
   const std::string alter = "ALTER TABLE " + table_of(action);
   std::vector<std::string> names;  // as the server would choose them
@@ -66,12 +67,12 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
   return true;
 }
 
-// NULL for all: only a CHECK or a uniqueness makes the server read the table.
+// A column that is NULL in every row. Only a CHECK or a unique constraint causes a scan.
 Rewriter::Treated Rewriter::add_empty_column(const Action& action) {
   const auto scans = [](const Action& part) { return part.constraint != ConstraintKind::kForeignKey; };
   const auto its_own = [](const Action& part) { return part.null_passes && part.columns.size() == 1; };
   if (std::ranges::none_of(action.parts, scans) || !std::ranges::all_of(action.parts, its_own)) return std::nullopt;
-  // Apart they would lose IF EXISTS, IF NOT EXISTS, and the options of an index.
+  // Separate statements would lose IF EXISTS, IF NOT EXISTS and index options.
   Lexer lexer(Dialect::kPostgres, statement_);
   Lexeme before;
   while (const auto token = lexer.next_visible()) {
@@ -96,11 +97,10 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
   const bool checked = action.default_kind != DefaultKind::kNone && !action.other.name.empty() && !single;
   const bool comes_apart = action.default_kind != DefaultKind::kNone || bridging || action.parts.size() > 1;
   if (is_partitioned(action.object) && (single || (!action.other.name.empty() && comes_apart))) {
-    return refuse(
-        "SPLIT_REFUSED",
-        "adds " + described(action) +
-            " with a key, which a partitioned table cannot get NOT VALID or CONCURRENTLY. Recipe: add the column "
-            "without it, then the key to each partition, and last to the table, which takes theirs over");
+    return refuse("SPLIT_REFUSED", "adds " + described(action) +
+                                       " with a key, which cannot be added NOT VALID or CONCURRENTLY to a partitioned "
+                                       "table. Recipe: add the column without the key, add the key to each partition, "
+                                       "then add it to the parent table, which reuses theirs");
   }
   std::string expression;
   DefaultKind kind = action.default_kind;
@@ -109,15 +109,14 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
     if (!given) {
       return refuse("SPLIT_DEFAULT_NEEDED",
                     "adds " + described(action) +
-                        ", NOT NULL without a default, and old code that runs beside it inserts rows without it. Which "
-                        "value shall those have until the deployment is through? Give it as an SQL expression: "
-                        "--default " +
+                        " as NOT NULL without a default, but old code inserts rows without it. Provide a value for "
+                        "those rows until the deployment has finished, as an SQL expression: --default " +
                         action.part + "=EXPRESSION (--default \"" + action.part + "=''\")",
                     {{"table", action.object.name}, {"column", action.part}});
     }
     if (!is_expression(*given)) {
-      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" of " + described(action) +
-                                         " is no SQL expression; quote a text: --default \"" + action.part +
+      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" for " + described(action) +
+                                         " is not an SQL expression; quote string values: --default \"" + action.part +
                                          "='text'\"");
     }
     expression = *given;
@@ -125,10 +124,10 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
         read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression).actions.front();
     kind = probe.default_kind;
     if (!probe.fills_itself) {
-      return refuse("SPLIT_REFUSED", "the default of " + described(action) +
-                                         " must not be NULL, since the column is "
-                                         "NOT NULL; give another: --default \"" +
-                                         action.part + "='text'\"");
+      return refuse("SPLIT_REFUSED",
+                    "the default for " + described(action) +
+                        " cannot be NULL, because the column is NOT NULL; pass another value: --default \"" +
+                        action.part + "='text'\"");
     }
   } else if (!action.fills_itself && !checked) {
     return add_empty_column(action);
@@ -141,11 +140,13 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
     return add_column_filled_row_by_row(action, expression, bridging);
   }
   if (single) {
-    return refuse("SPLIT_REFUSED",
-                  "adds " + described(action) + ", unique, with one default (" + expression +
-                      ") for all rows, which fails at the second row. Recipe: a default that is new for each row "
-                      "(--default " +
-                      action.part + "=gen_random_uuid()), or a nullable column without a default, filled by the code");
+    return refuse(
+        "SPLIT_REFUSED",
+        "adds " + described(action) + " as unique with the same default (" + expression +
+            ") for all rows, which fails on the second row. Recipe: use a default that differs for each row "
+            "(--default " +
+            action.part +
+            "=gen_random_uuid()), or add a nullable column without a default and fill it from the application");
   }
   const bool constrained = action.constraint != ConstraintKind::kNone;
   if (!bridging && !constrained && !(options_.drop_defaults && action.not_null)) return std::nullopt;
@@ -171,7 +172,7 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
     return refuse("SPLIT_REFUSED",
                   "adds " + described(action) +
                       " as the primary key of a table in use. Recipe: add it as UNIQUE NOT NULL with its default and "
-                      "split that; later, in a migration of its own, ADD PRIMARY KEY USING INDEX");
+                      "split that; then run ADD PRIMARY KEY USING INDEX in a separate migration");
   }
   ColumnChange change;
   change.drop_not_null = change.drop_default = change.drop_constraints = change.drop_if_not_exists = true;
@@ -220,8 +221,8 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
     if (key) {
       return refuse("SPLIT_REFUSED",
                     "drops " + described(action) +
-                        ", which is part of the primary key, and new code that does not know it cannot insert. Recipe: "
-                        "give the table another key first (a unique index CONCURRENTLY, then ADD PRIMARY KEY USING "
+                        ", which is part of the primary key, so new code that omits it cannot insert. Recipe: give the "
+                        "table another key first (build a unique index CONCURRENTLY, then ADD PRIMARY KEY USING "
                         "INDEX), release that, and drop the column in a later migration");
     }
   }
@@ -230,8 +231,8 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
   Pieces pieces;
   if (const auto given = given_default(action)) {
     if (!is_expression(*given)) {
-      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" of " + described(action) +
-                                         " is no SQL expression; quote a text: --default \"" + action.part +
+      return refuse("SPLIT_REFUSED", "the default \"" + printable(*given) + "\" for " + described(action) +
+                                         " is not an SQL expression; quote string values: --default \"" + action.part +
                                          "='text'\"");
     }
     pieces.push_back(drop_prelude(action, alter_column(action) + " SET DEFAULT " + *given));
@@ -240,42 +241,43 @@ Rewriter::Treated Rewriter::drop_column(const Action& action) {
     pieces.push_back(drop_prelude(action, alter_column(action) + " DROP NOT NULL"));
   }
   if (column == nullptr) {
-    notes_.push_back(place_ + ": nothing is known of " + described(action) +
-                     ", so it is taken for NOT NULL without a default, which new code that does not know it could not "
-                     "insert into (--database or the migration that adds it would say)");
+    notes_.push_back(place_ + ": the definition of " + described(action) +
+                     " is unknown, so split assumes NOT NULL without a default, which would make new code's inserts "
+                     "fail (pass --database to check)");
   }
   pieces.push_back(std::move(*drop));
   return pieces;
 }
 
-// It served this migration alone: no code waits for it to go.
-Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const JudgedAction& judged) {
-  if (action.kind == ActionKind::kDrop) return drop_index(action, judged);
+// The object existed only for this migration, so no code uses it.
+Rewriter::Treated Rewriter::drop_made_apart(const Action& action, const ClassifiedAction& classified) {
+  if (action.kind == ActionKind::kDrop) return drop_index(action, classified);
   auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
   drop->drops = apart_key(action.object, action.part);
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::drop_default(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedAction& classified) {
   const Added* added = added_column(action.object, action.part);
   if (added == nullptr) return std::nullopt;
   // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
   const bool bridged = added->action.not_null && !added->action.fills_itself;
-  const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(judged);
+  const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(classified);
   if (!bridged && !fills_nullable) return std::nullopt;
   auto drop = as_written(Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
   return Pieces{std::move(*drop)};
 }
 
-Rewriter::Treated Rewriter::set_not_null(const Action& action, const JudgedAction& judged) {
-  if (judged.judgement.verdict == Verdict::kNeutral) {  // old code has it so
+Rewriter::Treated Rewriter::set_not_null(const Action& action, const ClassifiedAction& classified) {
+  if (classified.classification.verdict == Verdict::kNeutral) {  // it is already NOT NULL for old code
     const KnownColumn* column = schema_.column(action.object, action.part);
     if (column != nullptr && column->not_null) return std::nullopt;
-    return refuse("SPLIT_REFUSED", "sets NOT NULL on " + described(action) +
-                                       " again, which reads the table while everything waits. Recipe: leave out both "
-                                       "DROP NOT NULL and SET NOT NULL; a change of its type or default needs neither");
+    return refuse("SPLIT_REFUSED",
+                  "sets NOT NULL on " + described(action) +
+                      " again, which scans the table while blocking reads and writes. Recipe: remove both DROP NOT "
+                      "NULL and SET NOT NULL; changing the type or default needs neither");
   }
   if (schema_.is_proved_not_null(action.object, action.part)) return std::nullopt;
   if (swapped_not_null_.contains(apart_key(action.object, action.part))) return std::nullopt;

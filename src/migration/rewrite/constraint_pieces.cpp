@@ -1,10 +1,10 @@
-// Constraints and indexes, without a scan under a lock that keeps writes out.
+// Adding constraints and indexes without scanning under a lock that blocks writes.
 #include <algorithm>
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy {
@@ -52,18 +52,18 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
   return true;
 }
 
-Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::add_constraint(const Action& action, const ClassifiedAction& classified) {
   if (!action.using_index.empty()) return std::nullopt;
-  if (action.constraint == ConstraintKind::kUnique) return add_unique(action, judged);
+  if (action.constraint == ConstraintKind::kUnique) return add_unique(action, classified);
   const bool foreign = action.constraint == ConstraintKind::kForeignKey;
   if (!foreign && action.constraint != ConstraintKind::kCheck) return std::nullopt;
   if (foreign && is_partitioned(action.object)) {
     notes_.push_back(place_ +
-                     ": a foreign key of a partitioned table cannot be NOT VALID; it stays as it is, and "
+                     ": a foreign key on a partitioned table cannot be NOT VALID, so the statement is unchanged and "
                      "scans each partition under its lock");
     return std::nullopt;
   }
-  // That a default keeps it, only the scan proves: without one it has to wait.
+  // Only a scan proves that the default satisfies the constraint, so a NOT VALID one must wait.
   const bool by_default = std::ranges::any_of(action.columns, [&](const std::string& column) {
     const Added* added = added_column(action.object, column);
     return added != nullptr && (added->action.fills_itself || filled_.contains(apart_key(action.object, column)));
@@ -72,16 +72,16 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
   const bool waits_for_drop = replaced != dropped_constraints_.end() && (replaced->second || action.cascade);
-  const bool on_new_column = is_pre(judged) && !by_default && !waits_for_drop;
+  const bool on_new_column = is_pre(classified) && !by_default && !waits_for_drop;
   Stage stage = on_new_column ? Stage::kPreDeploy : options_.stages.new_constraint;
-  if (judged.judgement.verdict == Verdict::kAmbiguous) stage = options_.unclear.value_or(stage);
+  if (classified.classification.verdict == Verdict::kAmbiguous) stage = options_.unclear.value_or(stage);
   if (waits_for_drop) stage = Stage::kPostDeploy;
   const auto apart = not_valid(statement_, action.position, name);
   if (!apart) return not_taken_apart();
   Pieces pieces;
   if (action.not_valid) {
     if (!on_new_column) return std::nullopt;
-    const bool alone = command_count(statement_) == 1 && !action.part.empty();  // then byte for byte
+    const bool alone = command_count(statement_) == 1 && !action.part.empty();  // if so, keep its text
     pieces.push_back(principal(pre(0, alone ? "" : apart->sql)));
     return pieces;
   }
@@ -93,24 +93,24 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const JudgedAct
   return pieces;
 }
 
-Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
   if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
-                     ": an index of a partitioned table cannot be built CONCURRENTLY; the constraint stays as "
-                     "it is, and its index is built under a lock that blocks writes");
+                     ": an index on a partitioned table cannot be built CONCURRENTLY, so the constraint is unchanged "
+                     "and its index build blocks writes");
     return std::nullopt;
   }
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   const bool replaces = replaced != dropped_constraints_.end();
-  std::optional<Stage> stage = is_pre(judged) ? Stage::kPreDeploy : options_.unclear;
+  std::optional<Stage> stage = is_pre(classified) ? Stage::kPreDeploy : options_.unclear;
   if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "makes " + (action.columns.empty() ? std::string("columns") : action.columns.front()) + " of " +
                       describe(action.object) +
-                      " unique: before the deployment only if old code never writes the same value twice, else after "
-                      "it. Say which: --stage pre_deploy or --stage post_deploy, or -- syzygy:stage in the file");
+                      " unique, which is safe before the deployment only if old code never writes duplicates. Pass "
+                      "--stage pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
   }
   // The index of a replaced constraint still has the name while the new one is built.
   const auto apart = unique_apart(statement_, action.position, table_of(action), name,
@@ -128,32 +128,31 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const JudgedAction&
   return pieces;
 }
 
-std::unexpected<Error> Rewriter::built_anew(const Action& index) const {
-  return refuse("SPLIT_REFUSED",
-                "drops " + describe(index.object) +
-                    " and builds it anew under the same name, so that there is none meanwhile. Recipe: give the new "
-                    "index another name; then it is built CONCURRENTLY before the deployment, and the old one is "
-                    "dropped after it");
+std::unexpected<Error> Rewriter::refuse_recreated(const Action& index) const {
+  return refuse("SPLIT_REFUSED", "drops " + describe(index.object) +
+                                     " and recreates it under the same name, which leaves the table without it in "
+                                     "between. Recipe: give the new index another name, so that it can be built "
+                                     "CONCURRENTLY before the deployment and the old one dropped afterwards");
 }
 
-Rewriter::Treated Rewriter::create_index(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedAction& classified) {
   if (action.concurrently) return std::nullopt;
-  if (judged.made_anew) return built_anew(action);
+  if (classified.recreated) return refuse_recreated(action);
   if (is_partitioned(action.on)) {
     notes_.push_back(place_ +
-                     ": an index of a partitioned table cannot be built CONCURRENTLY; it stays as it is, and "
-                     "blocks writes while it is built");
+                     ": an index on a partitioned table cannot be built CONCURRENTLY, so the statement is unchanged "
+                     "and blocks writes during the build");
     return std::nullopt;
   }
   std::optional<Stage> stage = Stage::kPreDeploy;
   if (action.constraint == ConstraintKind::kUnique) {
-    stage = is_pre(judged) ? Stage::kPreDeploy : options_.unclear;
+    stage = is_pre(classified) ? Stage::kPreDeploy : options_.unclear;
   }
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "creates a unique index on " + describe(action.on) +
-                      ": before the deployment only if old code never writes the same value twice, else after it. Say "
-                      "which: --stage pre_deploy or --stage post_deploy, or -- syzygy:stage in the file");
+                      ", which is safe before the deployment only if old code never writes duplicates. Pass --stage "
+                      "pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
   }
   const auto apart = concurrently(statement_, 0, [&](const std::string& name) {
     return schema_.exists({ObjectKind::kIndex, action.on.schema, name});
@@ -164,11 +163,12 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const JudgedActio
   return pieces;
 }
 
-Rewriter::Treated Rewriter::drop_index(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::drop_index(const Action& action, const ClassifiedAction& classified) {
   if (action.concurrently || action.cascade) return std::nullopt;
-  if (judged.made_anew) return built_anew(action);
+  if (classified.recreated) return refuse_recreated(action);
   if (const KnownIndex* index = schema_.index(action.object); index != nullptr && is_partitioned(index->table)) {
-    notes_.push_back(place_ + ": an index of a partitioned table cannot be dropped CONCURRENTLY; it stays as it is");
+    notes_.push_back(place_ +
+                     ": an index on a partitioned table cannot be dropped CONCURRENTLY, so the statement is unchanged");
     return std::nullopt;
   }
   const auto apart = concurrently(statement_, action.position);

@@ -10,19 +10,19 @@
 #include <vector>
 
 #include "base/sha256.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres_parser.h"
 
 namespace syzygy {
 namespace {
 
-// A statement's tree in memory of its own, so that parts of it may be moved or left out without counting who owns what.
+// A statement's tree in its own arena, so that nodes can be moved or removed without tracking ownership.
 class Tree {
  public:
-  // nullopt: no single statement, or too large, or nested deeper than the decoder's stack allows.
+  // Null if the text is not one statement, is too large, or is nested too deeply for the decoder's stack.
   static std::unique_ptr<Tree> read(std::string_view statement) {
-    // The JSON tree has the bound on nesting that the decoder of this one lacks.
+    // Parse as JSON first: that parser limits nesting, and the protobuf decoder does not.
     if (statement.size() > kDeparseBytesMax || !parse_postgres(statement)) return nullptr;
     const std::string text(statement);
     PgQueryProtobufParseResult parsed = pg_query_parse_protobuf(text.c_str());
@@ -39,8 +39,7 @@ class Tree {
 
   [[nodiscard]] PgQuery__Node* statement() const { return result_->stmts[0]->stmt; }
 
-  // What is written must read as what was meant: it is read again, and must then be written the same. (A name that the
-  // deparser leaves without its quotes would be another name.)
+  // Deparses the tree and checks that the result round-trips. The deparser can omit quotes, which would change a name.
   std::optional<std::string> write() {
     auto text = deparse();
     const auto again = text ? read(*text) : nullptr;
@@ -70,7 +69,7 @@ class Tree {
     blocks.push_back(std::make_unique<std::max_align_t[]>(size / sizeof(std::max_align_t) + 1));
     return blocks.back().get();
   }
-  static void release(void*, void*) {}  // all of it goes with the tree
+  static void release(void*, void*) {}  // the arena frees everything
 
   std::optional<std::string> deparse() {
     std::vector<std::pair<char**, char*>> spelled;
@@ -89,7 +88,7 @@ class Tree {
     return text;
   }
 
-  // Those that the deparser writes as they are, without quotes.
+  // The names that the deparser writes without quotes.
   [[nodiscard]] std::vector<char**> bare_names() const {
     std::vector<char**> names;
     constexpr bool kBareConstraints = PG_VERSION_NUM < 170000;  // the deparser of 17 quotes them
@@ -121,7 +120,7 @@ PgQuery__AlterTableStmt* alter_table(const Tree& tree) {
   return node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT ? node->alter_table_stmt : nullptr;
 }
 
-// Leaves only the n-th command, and gives it.
+// Removes all subcommands but the n-th, and returns it.
 PgQuery__AlterTableCmd* keep_command(const Tree& tree, std::size_t position) {
   PgQuery__AlterTableStmt* statement = alter_table(tree);
   if (statement == nullptr || position >= statement->n_cmds) return nullptr;
@@ -156,7 +155,7 @@ void name_unless_named(Tree& tree, PgQuery__Constraint& constraint, std::string_
 
 constexpr std::string_view kSelect = "SELECT ";
 
-// The one expression of "SELECT expression", and where it hangs.
+// The target of "SELECT expression".
 PgQuery__ResTarget* target_of(const Tree& tree) {
   PgQuery__Node* node = tree.statement();
   if (node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT) return nullptr;
@@ -216,7 +215,7 @@ std::optional<std::string> change_added_column(std::string_view statement, std::
   PgQuery__ColumnDef* column = column_of(command);
   if (column == nullptr) return std::nullopt;
   if (change.drop_if_not_exists) command->missing_ok = 0;
-  std::unique_ptr<Tree> given;  // outlives the writing
+  std::unique_ptr<Tree> given;  // must outlive write()
   std::vector<PgQuery__Node*> kept;
   PgQuery__Node* any = nullptr;
   for (std::size_t i = 0; i < column->n_constraints; ++i) {
@@ -306,7 +305,7 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
                                             const std::vector<std::string>& names) {
   std::vector<Apart> apart;
   for (std::size_t i = 0;; ++i) {
-    auto tree = Tree::read(statement);  // anew for each, since the command is changed in place
+    auto tree = Tree::read(statement);  // reparsed each time, since the command is changed in place
     PgQuery__AlterTableCmd* command = tree == nullptr ? nullptr : keep_command(*tree, position);
     const PgQuery__ColumnDef* column = column_of(command);
     if (column == nullptr || i >= column->n_constraints || apart.size() == names.size()) return apart;
@@ -315,7 +314,7 @@ std::vector<Apart> column_constraints_apart(std::string_view statement, std::siz
     const bool foreign = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN;
     const bool unique = constraint->contype == PG_QUERY__CONSTR_TYPE__CONSTR_UNIQUE;
     if (!foreign && !unique && constraint->contype != PG_QUERY__CONSTR_TYPE__CONSTR_CHECK) continue;
-    // In a column DEFERRABLE and INITIALLY stand behind their constraint, as if they were others.
+    // In a column definition, DEFERRABLE and INITIALLY are separate nodes that follow their constraint.
     for (std::size_t j = i + 1; j < column->n_constraints; ++j) {
       const PgQuery__Constraint* next = constraint_of(column->constraints[j]);
       if (next == nullptr || next->contype < PG_QUERY__CONSTR_TYPE__CONSTR_ATTR_DEFERRABLE) break;
@@ -426,8 +425,8 @@ std::string_view last_word(PgQuery__Node* const* names, std::size_t count) {
   return last != nullptr && last->node_case == PG_QUERY__NODE__NODE_STRING ? last->string->sval : std::string_view();
 }
 
-// What PostgreSQL calls an expression of an index in the name that it makes up; empty where it says "expr". `weak`: a
-// better word further out wins.
+// The word that PostgreSQL uses for an index expression in a generated name; empty where it uses "expr". `weak` means
+// that an enclosing node can override it.
 std::string_view word_for(const PgQuery__Node* node, bool& weak) {
   weak = false;
   if (node == nullptr) return {};
@@ -466,7 +465,7 @@ std::string_view word_for(const PgQuery__Node* node, bool& weak) {
   }
 }
 
-// The name that PostgreSQL would make up.
+// The name that PostgreSQL would generate.
 std::string name_of_index(const PgQuery__IndexStmt& index, const std::function<bool(const std::string&)>& is_taken) {
   std::vector<std::string> columns;
   const auto add = [&](PgQuery__Node* const* params, std::size_t count) {
@@ -506,7 +505,7 @@ std::optional<Apart> concurrently(std::string_view statement, std::size_t positi
   if (node->node_case == PG_QUERY__NODE__NODE_INDEX_STMT) {
     const PgQuery__IndexStmt* index = node->index_stmt;
     std::string named = *index->idxname != '\0' ? index->idxname : name_of_index(*index, is_taken);
-    // Its own text with a word or two more: an expression of an index is not always written again so that it parses.
+    // Edit the text instead of deparsing: a deparsed index expression does not always parse.
     Lexer lexer(Dialect::kPostgres, statement);
     std::string text(statement);
     while (const auto token = lexer.next_visible()) {
@@ -551,7 +550,7 @@ std::string made_name(const std::vector<std::string_view>& words) {
   std::string name;
   for (const std::string_view word : words) name += (name.empty() ? "" : "_") + std::string(word);
   if (name.size() <= kServersNameMax) return name;
-  // The end says what it is, so the cut is made before it; a hash keeps cut names apart.
+  // Truncate before the suffix, which identifies the purpose. A hash keeps truncated names distinct.
   const std::string end = "_" + sha256_hex(name).substr(0, 8) + "_" + std::string(words.back());
   std::size_t keep = kServersNameMax - end.size();
   while (keep > 0 && (static_cast<unsigned char>(name[keep]) & 0xC0) == 0x80) --keep;

@@ -1,8 +1,8 @@
-// deparse.h - statements changed in their tree and written again by PostgreSQL's own deparser (libpg_query).
+// deparse.h - edits a statement's parse tree and writes it back with PostgreSQL's deparser (libpg_query).
 //
-// Each function takes one statement of PostgreSQL and gives a new one, or nullopt where the statement is not of the
-// kind that it is for, or is too large to be taken apart (kDeparseBytesMax). Comments and formatting are lost, so only
-// what has to change comes here. Pure; any thread.
+// Each function takes one PostgreSQL statement. It returns nullopt if the statement is of the wrong kind or larger than
+// kDeparseBytesMax. Comments and formatting are lost, so use it only for statements that must change. Pure;
+// thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +19,7 @@ namespace syzygy {
 
 inline constexpr std::size_t kDeparseBytesMax = 64 << 10;
 
-// How many commands the ALTER TABLE has; 0: it is none.
+// The number of subcommands of an ALTER TABLE; 0 for any other statement.
 std::size_t command_count(std::string_view statement);
 // What precedes the table's name in an ALTER TABLE.
 struct TableClause {
@@ -50,21 +50,21 @@ struct ColumnType {
 std::optional<ColumnType> type_of(std::string_view statement, std::size_t position);
 // Its USING expression as written, since the deparser can lose parentheses; nullopt if it has none.
 std::optional<std::string> using_of(std::string_view statement, const Action& action);
-// The constraints that the ADD COLUMN holds (REFERENCES, CHECK, UNIQUE), each as an ALTER TABLE ... ADD CONSTRAINT name
-// of its own: NOT VALID, unless it is `unique`.
+// The constraints of an ADD COLUMN (REFERENCES, CHECK, UNIQUE), each as a separate ALTER TABLE ... ADD CONSTRAINT. They
+// are NOT VALID unless `unique`.
 struct Apart {
   std::string sql;
   std::string name;
   bool unique = false;
 };
-// `names`: one for each, in their order, for those that have none.
+// `names` has a name for each constraint, in order; it is used for the unnamed ones.
 std::vector<Apart> column_constraints_apart(std::string_view statement, std::size_t position,
                                             const std::vector<std::string>& names);
-// The CHECKs that a CREATE TABLE or an ALTER TABLE holds, each as ADD CONSTRAINT takes it: "CHECK (a > 0) NO INHERIT".
+// The CHECKs of a CREATE TABLE or ALTER TABLE, in the form for ADD CONSTRAINT: "CHECK (a > 0) NO INHERIT".
 std::vector<std::string> checks_of(std::string_view statement);
 // The ALTER TABLE with only its n-th command, an ADD CONSTRAINT, named (unless it is) and NOT VALID.
 std::optional<Apart> not_valid(std::string_view statement, std::size_t position, const std::string& name);
-// A UNIQUE constraint in two steps: the index CONCURRENTLY, and the constraint that takes it over.
+// A UNIQUE constraint in two steps: build the index CONCURRENTLY, then add the constraint USING INDEX.
 struct UniqueApart {
   std::string index;
   std::string constraint;
@@ -73,17 +73,17 @@ struct UniqueApart {
 // The index has the constraint's name unless `index_name` is given; ADD CONSTRAINT then renames it.
 std::optional<UniqueApart> unique_apart(std::string_view statement, std::size_t position, const std::string& table,
                                         const std::string& name, const std::string& index_name = {});
-// CREATE INDEX CONCURRENTLY (named, unless it is; its text otherwise as it was), DROP INDEX CONCURRENTLY; of a DROP
-// INDEX only the n-th.
+// The CONCURRENTLY form of a CREATE INDEX (named if it had no name, otherwise unchanged), or of the n-th object of a
+// DROP INDEX.
 std::optional<Apart> concurrently(std::string_view statement, std::size_t position,
                                   const std::function<bool(const std::string&)>& is_taken = {});
 
-// Is this one expression, and nothing but that?
+// Whether the text is exactly one expression.
 bool is_expression(std::string_view text);
 
 std::string as_sql_text(std::string_view text);  // as a string literal
 
-// A name of our making, cut to what PostgreSQL takes: {"users", "email", "key"} -> "users_email_key".
+// A generated name, truncated to PostgreSQL's limit: {"users", "email", "key"} -> "users_email_key".
 std::string made_name(const std::vector<std::string_view>& words);
 
 }  // namespace syzygy

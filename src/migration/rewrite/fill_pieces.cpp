@@ -6,7 +6,7 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
@@ -89,11 +89,11 @@ bool drops_sequence_or_function(std::span<const Meaning> migration) {
 
 }  // namespace
 
-Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
   if (!staged_ || action.columns.empty()) return std::nullopt;
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
   if (meaning_->actions.size() > 1) {
-    if (!is_pre(judged) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
+    if (!is_pre(classified) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
     return refuse("SPLIT_STAGE_NEEDED",
                   fills +
                       " as part of a larger statement, so rows that old code writes later would stay unfilled. "
@@ -106,7 +106,7 @@ Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judge
     pieces.front().scans = pieces.back().scans = pieces.back().repeats = true;
     return pieces;
   };
-  if (!is_pre(judged)) {
+  if (!is_pre(classified)) {
     // Of an existing column, only the NULLs that SET NOT NULL would fail on are known to need filling again.
     const bool required = any_later(action.object, [&](const Action& later) {
       return later.kind == ActionKind::kSetNotNull && names_any(later, action.columns);
@@ -156,8 +156,9 @@ Rewriter::Treated Rewriter::fill(const Action& action, const JudgedAction& judge
                       "afterwards (until then new code finds the column unfilled)");
   }
   if (options_.unclear == Stage::kPreDeploy) {
-    notes_.push_back(place_ + ": " + fills + " before the deployment, as --stage says; if old code then changes the " +
-                     "UPDATE's inputs, the column keeps its earlier value");
+    notes_.push_back(place_ + ": " + fills +
+                     " before the deployment, as requested by --stage; if old code then changes the UPDATE's inputs, "
+                     "the column keeps its earlier value");
     if (null_marks_rows) return before_and_after();
   }
   if (options_.unclear == Stage::kPostDeploy && !null_marks_rows) {

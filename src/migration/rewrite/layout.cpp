@@ -18,7 +18,7 @@ constexpr std::string_view kBom = "\xEF\xBB\xBF";
 // --- numbers
 // ---------------------------------------------------------------------------------------------------------------
 
-// The number after this one, as wide at least.
+// The next number, with at least the same width.
 std::string next_number(std::string number) {
   for (std::size_t i = number.size(); i-- > 0;) {
     if (number[i] != '9') {
@@ -30,7 +30,7 @@ std::string next_number(std::string number) {
   return "1" + number;
 }
 
-// May the parts behind the first run after every later migration?
+// Checks that the parts after the first can run after all later migrations.
 Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migrations, const Migration& migration,
                          const std::vector<SplitPart>& parts) {
   Schema schema;
@@ -52,12 +52,13 @@ Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migratio
   for (const Migration* later = &migration + 1; later < migrations.data() + migrations.size(); ++later) {
     const auto tie = moved.find(footprint(*later, later->up.text));
     if (!tie) continue;
-    return failure(ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
-                   migration.up.path + ": between " + migration.id.value + " and " + (&migration + 1)->id.value +
-                       " there is no room for the further parts, and behind all others they would come after " +
-                       later->up.path + ", which belongs together with them (" + tie->why +
-                       "). Give the later migrations higher numbers, if they were applied nowhere yet, and split again",
-                   {{"file", migration.up.path}, {"later", later->up.path}});
+    return failure(
+        ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
+        migration.up.path + ": there are no free numbers for the new files between " + migration.id.value + " and " +
+            (&migration + 1)->id.value + ", and at the end of the directory they would follow " + later->up.path +
+            ", which must run after them (" + tie->why +
+            "). If the later migrations are not applied anywhere yet, give them higher numbers and split again",
+        {{"file", migration.up.path}, {"later", later->up.path}});
   }
   return {};
 }
@@ -123,7 +124,7 @@ std::string ended(std::string text) {
   return text;
 }
 
-// goose and sql-migrate cut at semicolons, unless they are told where a statement begins and ends.
+// goose and sql-migrate split at semicolons unless a statement's start and end are marked.
 std::string with_brackets(Dialect dialect, const std::string& text, const std::string& prefix) {
   const auto statements = split_statements(dialect, text, "");
   if (!statements) return text;
@@ -160,7 +161,7 @@ class Layout {
     const SourceFile* up = file_of(migration_.up.path);
     if (up == nullptr) {
       return failure(ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
-                     migration_.up.path + ": the file is not in the directory any more; run it again");
+                     migration_.up.path + ": the file is no longer in the directory; rerun the command");
     }
     const bool down_apart = migration_.down && migration_.down->path != migration_.up.path;
     std::map<Stage, std::size_t> of_stage;
@@ -223,7 +224,8 @@ class Layout {
     const std::string down_outside(part.down_no_transaction ? kOutside : "");
     const std::string up = ended(part.up);
     if (format_ == "goose") {
-      const bool none = part.no_transaction || (with_down && part.down_no_transaction);  // goose has one for both
+      const bool none =
+          part.no_transaction || (with_down && part.down_no_transaction);  // one goose setting covers both
       std::string text = (none ? "-- +goose NO TRANSACTION\n" : "") + std::string("-- +goose Up\n") + markers +
                          with_brackets(dialect_, up, kOfGoose);
       if (with_down) text += "\n-- +goose Down\n" + with_brackets(dialect_, part.down, kOfGoose);
@@ -245,7 +247,7 @@ class Layout {
       if (!with_down) return text;
       return text + "\n---- create above / drop below ----\n\n" + section(part.down_no_transaction, part.down);
     }
-    if (format_ == "node-pg-migrate") {  // which has no word for it
+    if (format_ == "node-pg-migrate") {  // it has no directive for this
       const std::string text = "-- Up Migration\n" + markers + outside + up;
       return with_down ? text + "\n-- Down Migration\n" + down_outside + part.down : text;
     }
@@ -259,7 +261,7 @@ class Layout {
       return text;
     }
     if (format_ == "atlas") return (part.no_transaction ? "-- atlas:txmode none\n\n" : "") + markers + up;
-    const bool marked = format_ != "flyway";  // which has a setting for it
+    const bool marked = format_ != "flyway";  // Flyway uses a setting instead
     std::string text = markers + (marked ? outside : "") + up;
     if (with_down) text += "\n-- syzygy:down\n" + down_outside + part.down;
     return text;
@@ -267,10 +269,10 @@ class Layout {
 
   [[nodiscard]] std::string down_text(const SplitPart& part) const {
     const std::string outside(part.down_no_transaction && format_ != "flyway" ? kOutside : "");
-    return outside + (part.down.empty() ? "-- Nothing is to be undone.\n" : part.down);
+    return outside + (part.down.empty() ? "-- Nothing to revert.\n" : part.down);
   }
 
-  // In the line ends of the file that is split, and with its byte order mark where it takes that file's place.
+  // Keeps the original's line endings, and its byte order mark in the file that replaces it.
   void add(const std::string& name, const std::string& text, const SourceFile* replaced, const SourceFile& like) {
     std::string bytes;
     if (replaced != nullptr && like.raw().starts_with(kBom)) bytes = kBom;
@@ -283,7 +285,7 @@ class Layout {
     files_.push_back({name, std::move(bytes), replaced != nullptr, replaced == nullptr ? "" : replaced->raw()});
   }
 
-  // NAME.sql.conf, where it has anything to say.
+  // Writes NAME.sql.conf if it would not be empty.
   void add_settings(const SourceFile& like, const std::string& name, bool outside) {
     const auto old = listing_.others.find(like.name + ".conf");
     std::string text;

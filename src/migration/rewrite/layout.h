@@ -1,7 +1,7 @@
-// layout.h - the parts of a split migration as files of its directory, in the directory's own format.
+// layout.h - turns the parts of a split migration into files in the directory's format.
 //
-// The first part keeps the migration's file and number. The others get the next free numbers right behind it, or, where
-// there is no room, behind the last migration, if no migration between needs what they do. Pure.
+// The first part keeps the migration's file and number. The others get the next free numbers. If there are none, they
+// go after the last migration, provided that no migration in between depends on them. Pure.
 #pragma once
 
 #include <string>
@@ -18,7 +18,7 @@ struct LaidFile {
   std::string name;  // within the directory: "0008_drop_email_post_deploy.sql"
   std::string bytes;
   bool replaces = false;
-  std::string was;  // what it replaces
+  std::string was;  // the previous contents
 };
 
 // REQUIRES: `migrations` are those of the listing, `migration` one of them, parts not empty. Errors

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -97,12 +97,13 @@ std::unexpected<Error> Rewriter::refuse(std::string reason, const std::string& w
 std::unexpected<Error> Rewriter::not_taken_apart() const {
   if (begins_with("DO")) {
     return refuse("SPLIT_NOT_UNDERSTOOD",
-                  "this DO block holds a statement that would have to be rewritten. Move that statement out of the "
-                  "block, or pass --organize to sort the statements without rewriting them");
+                  "this DO block contains a statement that needs rewriting. Move that statement out of the block, or "
+                  "pass --organize to sort the statements without rewriting them");
   }
-  return refuse("SPLIT_NOT_UNDERSTOOD",
-                "this statement cannot be taken apart (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
-                    " KiB, or newer than the grammar of PostgreSQL 15); write its commands as statements of their own");
+  return refuse(
+      "SPLIT_NOT_UNDERSTOOD",
+      "cannot rewrite this statement (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
+          " KiB, or uses syntax newer than PostgreSQL 15); write each of its subcommands as a separate statement");
 }
 
 std::optional<std::string> Rewriter::given_default(const Action& action) const {
@@ -113,7 +114,7 @@ std::optional<std::string> Rewriter::given_default(const Action& action) const {
   return std::nullopt;
 }
 
-// One command of the statement; where it is the only one, byte for byte. Nullopt: it cannot be taken apart.
+// One subcommand as a piece, with its original text if it is the only one. Nullopt if it cannot be extracted.
 std::optional<Piece> Rewriter::as_written(Stage stage, const Action& action) const {
   if (command_count(statement_) <= 1) return principal(piece(stage, 0, {}));
   auto alone = only_command(statement_, action.position);
@@ -133,12 +134,13 @@ bool Rewriter::is_partitioned(const ObjectName& table) const {
   return known != nullptr && known->partitioned;
 }
 
-void Rewriter::remember(const Action& action, const JudgedAction& judged, bool treated) {
+void Rewriter::remember(const Action& action, const ClassifiedAction& classified, bool treated) {
   if (action.kind == ActionKind::kDropConstraint) {
-    dropped_constraints_[apart_key(action.object, action.part)] = judged.judgement.verdict == Verdict::kPostDeploy;
+    dropped_constraints_[apart_key(action.object, action.part)] =
+        classified.classification.verdict == Verdict::kPostDeploy;
   }
-  if (action.kind == ActionKind::kSession && action.note == "timezone") utc_ = is_utc(action.new_name);
-  if (action.kind == ActionKind::kSession && action.note == "search_path") own_.clear();
+  if (action.kind == ActionKind::kSession && action.setting == "timezone") utc_ = is_utc(action.new_name);
+  if (action.kind == ActionKind::kSession && action.setting == "search_path") own_.clear();
   const bool makes = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kCreate;
   if (makes && treated) apart_.insert(apart_key(action.object, action.part));
   for (Added& added : added_) {
@@ -150,7 +152,7 @@ void Rewriter::remember(const Action& action, const JudgedAction& judged, bool t
 }
 
 Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, const Meaning& meaning,
-                                               const JudgedStatement& judged, const std::string& place,
+                                               const ClassifiedStatement& classified, const std::string& place,
                                                const std::string& file, std::size_t line) {
   statement_ = statement;
   meaning_ = &meaning;
@@ -167,11 +169,11 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     const auto i = static_cast<std::size_t>(action - meaning.actions.data());
     order.push_back(i);
     if (options_.organize) continue;
-    auto done = postgres ? treat(*action, judged.actions[i]) : treat_in_sqlite(*action, judged.actions[i]);
+    auto done = postgres ? treat(*action, classified.actions[i]) : treat_in_sqlite(*action, classified.actions[i]);
     if (!done) return std::unexpected(done.error());
     treated[i] = std::move(*done);
     any = any || treated[i].has_value();
-    if (postgres) remember(*action, judged.actions[i], treated[i].has_value());
+    if (postgres) remember(*action, classified.actions[i], treated[i].has_value());
     if (meaning.alters_table) schema_.apply(*action);
   }
   if (!meaning.alters_table) schema_.apply(meaning);
@@ -180,15 +182,15 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
                                        ", which split uses to quote the SQL that it writes. Use another name or tag");
   }
 
-  // Several commands of one ALTER TABLE, of which some are rewritten, or which belong to both stages: each alone.
-  const Judgement& whole = judged.whole;
+  // Separate the subcommands of an ALTER TABLE if some are rewritten or they belong to different stages.
+  const Classification& whole = classified.whole;
   const std::size_t commands = postgres ? command_count(statement) : 0;
   bool both = false;
   if (commands > 1 && commands == meaning.actions.size() && whole.verdict == Verdict::kAmbiguous) {
     bool first = false;
     bool last = false;
-    for (const JudgedAction& one : judged.actions) {
-      const Verdict verdict = one.judgement.verdict;
+    for (const ClassifiedAction& one : classified.actions) {
+      const Verdict verdict = one.classification.verdict;
       first = first || verdict == Verdict::kPreDeploy;
       last = last || verdict == Verdict::kPostDeploy;
     }
@@ -201,19 +203,18 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     same.setting = same.neutral && is_setting(options_.dialect, statement, meaning);
     if (whole.verdict == Verdict::kAmbiguous) {
       if (!options_.unclear) {
-        return refuse(
-            "SPLIT_STAGE_NEEDED",
-            "\"" + excerpt(options_.dialect, statement, 60) + "\" " + whole.why +
-                ". Say its stage: --stage pre_deploy or --stage post_deploy, for all in this file that cannot "
-                "be told, or write it into a migration of its own with -- syzygy:stage");
+        return refuse("SPLIT_STAGE_NEEDED",
+                      "\"" + excerpt(options_.dialect, statement, 60) + "\" " + whole.why +
+                          ". Pass --stage pre_deploy or --stage post_deploy, which applies to every ambiguous "
+                          "statement in this file, or move it to a separate migration with -- syzygy:stage");
       }
       same.stage = *options_.unclear;
     } else if (whole.verdict == Verdict::kPostDeploy) {
       same.stage = Stage::kPostDeploy;
-    } else if (meaning.actions.front().kind == ActionKind::kInsert && judged.actions.front().use == Use::kInUse) {
+    } else if (meaning.actions.front().kind == ActionKind::kInsert && classified.actions.front().use == Use::kInUse) {
       same.stage = options_.unclear.value_or(same.stage);  // with the other changes to rows
     }
-    // Undone by itself, it must leave the column as old code needs it.
+    // When reverted on its own, it must leave the column as old code needs it.
     const Action& only = meaning.actions.front();
     if (rewrites && only.kind == ActionKind::kDropDefault && meaning.actions.size() == 1) {
       const Added* added = added_column(only.object, only.part);
@@ -234,7 +235,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     }
     const auto alone = meaning.actions.size() == 1 ? statement : only_command(statement, meaning.actions[i].position);
     if (!alone) return not_taken_apart();
-    auto kept = as_it_is(judged.actions[i].judgement, *alone);
+    auto kept = as_it_is(classified.actions[i].classification, *alone);
     if (!kept) return std::unexpected(kept.error());
     kept->command = commands_;
     pieces.push_back(std::move(*kept));
@@ -242,29 +243,29 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   return pieces;
 }
 
-Result<Piece> Rewriter::as_it_is(const Judgement& judgement, const std::string& text) {
+Result<Piece> Rewriter::as_it_is(const Classification& classification, const std::string& text) {
   Piece kept = principal(pre(0, text));
-  kept.neutral = judgement.verdict == Verdict::kNeutral;
-  if (judgement.verdict == Verdict::kPostDeploy) kept.stage = Stage::kPostDeploy;
-  if (judgement.verdict == Verdict::kAmbiguous) {
+  kept.neutral = classification.verdict == Verdict::kNeutral;
+  if (classification.verdict == Verdict::kPostDeploy) kept.stage = Stage::kPostDeploy;
+  if (classification.verdict == Verdict::kAmbiguous) {
     if (!options_.unclear) {
-      return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, text, 60) + "\" " + judgement.why +
-                                              ". Say its stage: --stage pre_deploy or --stage post_deploy");
+      return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, text, 60) + "\" " + classification.why +
+                                              ". Pass --stage pre_deploy or --stage post_deploy");
     }
     kept.stage = *options_.unclear;
   }
   return kept;
 }
 
-Rewriter::Treated Rewriter::treat(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::treat(const Action& action, const ClassifiedAction& classified) {
   const bool drops = action.kind == ActionKind::kDropColumn || action.kind == ActionKind::kDrop;
-  if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, judged);
-  if (judged.use != Use::kInUse) return std::nullopt;
+  if (drops && apart_.contains(apart_key(action.object, action.part))) return drop_made_apart(action, classified);
+  if (classified.use != Use::kInUse) return std::nullopt;
   // Generated statements would fail where the original one does nothing. drop_column() handles that itself.
   if (table_clause_.if_exists && !drops && !schema_.exists(action.object)) {
     const std::string unknown =
         "no earlier migration creates " + describe(action.object) + ", which it alters IF EXISTS";
-    if (action.kind == ActionKind::kRename && action.note != "constraint") {
+    if (action.kind == ActionKind::kRename && action.detail != ActionDetail::kConstraint) {
       return refuse("SPLIT_REFUSED",
                     unknown + ", so the rename cannot be bridged. Pass --database, or remove IF EXISTS");
     }
@@ -284,23 +285,24 @@ Rewriter::Treated Rewriter::treat(const Action& action, const JudgedAction& judg
     case ActionKind::kDropColumn:
       return table ? drop_column(action) : Treated(std::nullopt);
     case ActionKind::kDropDefault:
-      return table ? drop_default(action, judged) : Treated(std::nullopt);
+      return table ? drop_default(action, classified) : Treated(std::nullopt);
     case ActionKind::kSetNotNull:
-      return table ? set_not_null(action, judged) : Treated(std::nullopt);
+      return table ? set_not_null(action, classified) : Treated(std::nullopt);
     case ActionKind::kAddConstraint:
-      return table ? add_constraint(action, judged) : Treated(std::nullopt);
+      return table ? add_constraint(action, classified) : Treated(std::nullopt);
     case ActionKind::kAlterColumnType:
-      return table ? change_type(action, judged) : Treated(std::nullopt);
+      return table ? change_type(action, classified) : Treated(std::nullopt);
     case ActionKind::kSetDefault:
       return set_default(action);
     case ActionKind::kUpdate:
-      return fill(action, judged);
+      return fill(action, classified);
     case ActionKind::kRename:
-      return table && (action.part.empty() || action.note == "column") ? rename(action, judged) : Treated(std::nullopt);
+      return table && (action.part.empty() || action.detail == ActionDetail::kColumn) ? rename(action, classified)
+                                                                                      : Treated(std::nullopt);
     case ActionKind::kCreate:
-      return action.object.kind == ObjectKind::kIndex ? create_index(action, judged) : Treated(std::nullopt);
+      return action.object.kind == ObjectKind::kIndex ? create_index(action, classified) : Treated(std::nullopt);
     case ActionKind::kDrop:
-      return action.object.kind == ObjectKind::kIndex ? drop_index(action, judged) : Treated(std::nullopt);
+      return action.object.kind == ObjectKind::kIndex ? drop_index(action, classified) : Treated(std::nullopt);
     default:
       return std::nullopt;
   }

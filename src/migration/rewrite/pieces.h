@@ -1,7 +1,7 @@
-// pieces.h - one statement as the pieces that do the same safely: the rows of the table of docs/split.md.
+// pieces.h - rewrites one statement as pieces that have the same effect safely. See the table in docs/split.md.
 //
-// A piece belongs to a stage; pieces of one statement and stage with a higher `step` need that those before them have
-// been committed. A statement that needs no rewriting is one piece without a text of its own. Pure.
+// Each piece belongs to a stage. Among the pieces of one statement and stage, a higher `step` requires the lower ones
+// to be committed. A statement that needs no rewriting is one piece with an empty text. Pure.
 #pragma once
 
 #include <cstddef>
@@ -34,10 +34,10 @@ struct Piece {
   Stage stage = Stage::kPreDeploy;
   std::size_t step = 0;
   bool outside = false;       // outside a transaction, in a file of its own
-  bool neutral = false;       // of no stage: goes with its neighbours
-  bool setting = false;       // SET: repeated where what follows it goes
-  bool needs_marker = false;  // its stage cannot be told from the directory
-  bool principal = true;      // what the statement is about; its way back belongs to this piece
+  bool neutral = false;       // has no stage; follows its neighbours
+  bool setting = false;       // SET: repeated in each file that needs it
+  bool needs_marker = false;  // its stage cannot be inferred
+  bool principal = true;      // the statement's main effect; gets the author's down migration
   bool scans = false;         // reads the whole table, so it must not follow a lock in its transaction
   bool repeats = false;       // repeats a pre-deploy piece, so later statements do not depend on it
   bool swaps = false;         // replaces a column with its converted copy
@@ -46,10 +46,10 @@ struct Piece {
   std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
   // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
   std::optional<Meaning> acts_as;
-  std::string down;  // undoes it; empty: what the author wrote does, or nothing has to
+  std::string down;  // reverts it; empty if the author's down migration does, or nothing is needed
   bool down_outside = false;
-  bool down_last = false;  // behind what the author wrote for the way back, not before it
-  // Of a column that the migration adds, by the rewriter's key: what it gets after the deployment; that it is dropped.
+  bool down_last = false;  // runs after the author's down migration, not before
+  // apart_key() of a column that the migration adds, if this piece completes it after the deployment, or drops it.
   std::string completes;
   std::string drops;
   std::size_t command = 0;  // counts the migration's statements, and the subcommands of those that are taken apart
@@ -63,7 +63,7 @@ struct Piece {
   std::size_t round = 0;
 };
 
-// "column NAME of OBJECT", as the messages call what an action is about.
+// "column NAME of OBJECT", for messages.
 std::string described(const Action& action);
 
 class Rewriter {
@@ -90,28 +90,30 @@ class Rewriter {
   // REQUIRES: called for each statement in order; `meaning` is an element of `migration`.
   // Errors: as split_migration().
   Result<std::vector<Piece>> pieces_of(const std::string& statement, const Meaning& meaning,
-                                       const JudgedStatement& judged, const std::string& place, const std::string& file,
-                                       std::size_t line);
+                                       const ClassifiedStatement& classified, const std::string& place,
+                                       const std::string& file, std::size_t line);
 
  private:
   using Pieces = std::vector<Piece>;
   struct Added {
     Action action;
-    std::string expression;  // its default; empty: none
+    std::string expression;  // its default; empty if none
   };
-  using Treated = Result<std::optional<Pieces>>;  // nullopt: it stays as it is
+  using Treated = Result<std::optional<Pieces>>;  // nullopt: the statement is unchanged
 
-  // A piece that stands beside the principal one; the same outside a transaction, or as the principal one.
+  // Constructors for auxiliary pieces. outside() and principal() set the corresponding flag.
   static Piece piece(Stage stage, std::size_t step, std::string text, std::string down = {});
   static Piece pre(std::size_t step, std::string text, std::string down = {});
   static Piece post(std::size_t step, std::string text, std::string down = {});
   static Piece outside(Piece made);
   static Piece principal(Piece made);
-  static bool is_pre(const JudgedAction& judged) { return judged.judgement.verdict == Verdict::kPreDeploy; }
+  static bool is_pre(const ClassifiedAction& classified) {
+    return classified.classification.verdict == Verdict::kPreDeploy;
+  }
   static std::string apart_key(const ObjectName& object, const std::string& column);  // in apart_
 
-  Treated treat(const Action& action, const JudgedAction& judged);
-  Result<Piece> as_it_is(const Judgement& judgement, const std::string& text);
+  Treated treat(const Action& action, const ClassifiedAction& classified);
+  Result<Piece> as_it_is(const Classification& classification, const std::string& text);
   // column_pieces.cpp
   Treated add_column(const Action& action);
   Treated add_empty_column(const Action& action);
@@ -119,31 +121,31 @@ class Rewriter {
   [[nodiscard]] Piece drop_prelude(const Action& action, std::string statement) const;
   Treated add_column_filled_row_by_row(const Action& action, const std::string& expression, bool bridging);
   Treated drop_column(const Action& action);
-  Treated drop_default(const Action& action, const JudgedAction& judged);
-  Treated set_not_null(const Action& action, const JudgedAction& judged);
-  Treated drop_made_apart(const Action& action, const JudgedAction& judged);
+  Treated drop_default(const Action& action, const ClassifiedAction& classified);
+  Treated set_not_null(const Action& action, const ClassifiedAction& classified);
+  Treated drop_made_apart(const Action& action, const ClassifiedAction& classified);
   // constraint_pieces.cpp
-  Treated add_constraint(const Action& action, const JudgedAction& judged);
+  Treated add_constraint(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
-  Treated add_unique(const Action& action, const JudgedAction& judged);
-  Treated create_index(const Action& action, const JudgedAction& judged);
-  Treated drop_index(const Action& action, const JudgedAction& judged);
+  Treated add_unique(const Action& action, const ClassifiedAction& classified);
+  Treated create_index(const Action& action, const ClassifiedAction& classified);
+  Treated drop_index(const Action& action, const ClassifiedAction& classified);
   // rename_pieces.cpp
-  Treated rename(const Action& action, const JudgedAction& judged);
+  Treated rename(const Action& action, const ClassifiedAction& classified);
   Treated rename_table(const Action& action);
   Treated rename_column(const Action& action);
   // type_pieces.cpp
-  Treated change_type(const Action& action, const JudgedAction& judged);
-  Treated change_type_without_rewrite(const Action& action, const JudgedAction& judged, TypeWork work);
+  Treated change_type(const Action& action, const ClassifiedAction& classified);
+  Treated change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
   [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
   // fill_pieces.cpp
-  Treated fill(const Action& action, const JudgedAction& judged);
+  Treated fill(const Action& action, const ClassifiedAction& classified);
   Treated set_default(const Action& action);
   [[nodiscard]] bool can_derive(const Action& action, const Conversion& conversion) const;
   Treated derive_column(const Action& action, const std::string& value, const Conversion& conversion);
   // bridge_pieces.cpp
-  // The guard for the generated file, or a refusal: "<what>, but <the obstacle>. <alternative>".
+  // Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
   Result<std::string> guard_for(const Preconditions& preconditions, const std::string& what,
                                 const std::string& alternative);
   [[nodiscard]] std::unexpected<Error> refuse_domain(const std::string& what, const std::string& domain) const;
@@ -157,7 +159,7 @@ class Rewriter {
   static std::string trigger_name(char prefix, const Action& action, const std::string& column);
   static std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
   // sqlite_pieces.cpp
-  Treated treat_in_sqlite(const Action& action, const JudgedAction& judged);
+  Treated treat_in_sqlite(const Action& action, const ClassifiedAction& classified);
   Treated add_column_in_sqlite(const Action& action);
   Treated drop_column_in_sqlite(const Action& action);
   Treated rename_in_sqlite(const Action& action);
@@ -165,8 +167,9 @@ class Rewriter {
   [[nodiscard]] std::unexpected<Error> refuse(std::string reason, const std::string& why,
                                               std::map<std::string, std::string> metadata = {}) const;
   [[nodiscard]] std::unexpected<Error> not_taken_apart() const;
-  [[nodiscard]] std::unexpected<Error> built_anew(const Action& index) const;
-  // As SQL that we write: a name of the project's own schema stays without it, which may be another one elsewhere.
+  [[nodiscard]] std::unexpected<Error> refuse_recreated(const Action& index) const;
+  // Names for generated SQL. Those in the project's own schema stay unqualified, since that schema may differ per
+  // database.
   [[nodiscard]] std::string name_beside(const Action& action, std::string_view name) const;
   [[nodiscard]] std::string table_of(const Action& action) const;
   [[nodiscard]] std::string alter_column(const Action& action) const;
@@ -176,10 +179,10 @@ class Rewriter {
   [[nodiscard]] const Added* added_column(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] bool is_partitioned(const ObjectName& table) const;
   [[nodiscard]] bool begins_with(std::string_view keyword) const;
-  [[nodiscard]] Meaning meaning_of(const Action& action) const;  // of one action of the statement at hand
+  [[nodiscard]] Meaning meaning_of(const Action& action) const;  // of one action of the current statement
   // Whether a later statement has such an action on the table.
   [[nodiscard]] bool any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const;
-  void remember(const Action& action, const JudgedAction& judged, bool treated);
+  void remember(const Action& action, const ClassifiedAction& classified, bool treated);
 
   const SplitOptions& options_;
   Schema schema_;
@@ -190,7 +193,7 @@ class Rewriter {
   bool staged_;
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
-  // Its columns and indexes on tables in use that come in files of their own: in a later one they are not new any more.
+  // Columns and indexes that are added to tables in use in separate files. To a later file they are no longer new.
   std::set<std::string> apart_;
   std::set<std::string> filled_;            // new columns that an UPDATE has filled, by apart_key()
   std::set<std::string> swapped_not_null_;  // columns whose type change also makes them NOT NULL
@@ -199,7 +202,7 @@ class Rewriter {
   std::size_t commands_ = 0;
   bool utc_ = false;  // it has set TimeZone to UTC
 
-  // Of the statement at hand.
+  // The current statement.
   std::string statement_;
   const Meaning* meaning_ = nullptr;
   TableClause table_clause_;

@@ -5,7 +5,7 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 
 namespace syzygy {
 namespace {
@@ -31,8 +31,8 @@ std::string same_owner(const std::string& view, const std::string& table) {
                      as_sql_text(view), as_sql_text(table));
 }
 
-// A view lets nobody do what the table does not: what default privileges gave is taken back, and row security asks who
-// reads the view, not who owns it.
+// The view must not allow more than the table: revoke what default privileges granted, and apply row security for the
+// caller instead of the owner.
 std::string no_more_open(const std::string& view, const std::string& table) {
   return fmt::format(R"(  FOR given IN
     SELECT DISTINCT CASE WHEN acl.grantee = 0 THEN 'PUBLIC' ELSE acl.grantee::regrole::text END AS who
@@ -68,8 +68,8 @@ std::string require_same_type(const std::string& table, const std::string& colum
 
 }  // namespace
 
-Rewriter::Treated Rewriter::rename(const Action& action, const JudgedAction& judged) {
-  if (is_pre(judged)) {  // a column that is new here
+Rewriter::Treated Rewriter::rename(const Action& action, const ClassifiedAction& classified) {
+  if (is_pre(classified)) {  // a column that this migration adds
     if (!apart_.contains(apart_key(action.object, action.part))) return std::nullopt;
     return refuse("SPLIT_REFUSED",
                   "renames " + described(action) + ", which this migration adds; add it as " + action.new_name);
@@ -84,9 +84,9 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
   if (!options_.bridge_renames) {
     return refuse("SPLIT_REFUSED",
                   "renames " + describe(action.object) + " to " + action.new_name +
-                      ": old code knows only the old name, new code only the new one. Recipe: keep the name and "
-                      "change only what the code calls it; or let both names work for a release: --bridge-renames "
-                      "renames it and puts a view under the old name, which the post-deploy half drops");
+                      ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
+                      "change only what the code calls it; or pass --bridge-renames, which renames the table and keeps "
+                      "a view under the old name until post-deploy");
   }
   const bool name_reused = any_later(action.object, [](const Action& later) {
     return later.kind == ActionKind::kCreate || later.kind == ActionKind::kReplace;
@@ -116,27 +116,26 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
   pieces.back().acts_as = meaning_of(action);
   pieces.push_back(post(0, "DROP VIEW " + table, view + ";\n" + privileges));
   notes_.push_back(place_ +
-                   ": the view under the old name passes reads and writes on; LOCK TABLE, "
-                   "TRUNCATE and COPY ... FROM through the old name do not work as on a table");
+                   ": the view under the old name forwards reads and writes, but LOCK TABLE, TRUNCATE and COPY ... "
+                   "FROM do not work on it as on a table");
   return pieces;
 }
 
 Rewriter::Treated Rewriter::rename_column(const Action& action) {
   const std::string renames = "renames " + described(action);
   if (!options_.bridge_renames) {
-    return refuse("SPLIT_REFUSED",
-                  renames + " to " + action.new_name +
-                      ": old code knows only the old name, new code only the new one. Recipe (expand, contract): add "
-                      "the new column, let the code write both and read the new one, and drop the old one a release "
-                      "later; or let the database keep both equal for a release: --bridge-renames adds the new column "
-                      "with a trigger, and the post-deploy half drops both and renames");
+    return refuse(
+        "SPLIT_REFUSED",
+        renames + " to " + action.new_name +
+            ", but old code uses only the old name and new code only the new one. Recipe (expand, contract): add the "
+            "new column, have the code write both and read the new one, and drop the old one in a later release; or "
+            "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy");
   }
   const KnownColumn* known = schema_.column(action.object, action.part);
   if (known == nullptr || known->type.empty() || known->type.contains("...")) {
-    return refuse("SPLIT_REFUSED",
-                  renames +
-                      ", whose type is not known from the migrations before it, and the bridge needs it; give "
-                      "--database, whose catalogue says it");
+    return refuse("SPLIT_REFUSED", renames +
+                                       ", but the bridge needs its type, which no earlier migration defines; pass "
+                                       "--database to read it from the catalog");
   }
   if (schema_.is_constrained_domain(known->type)) return refuse_domain(renames, known->type);
   const Preconditions preconditions{.recipe = Preconditions::Recipe::kRename,

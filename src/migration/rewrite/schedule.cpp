@@ -116,14 +116,14 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
   }
 }
 
-// A statement that has no stage (COMMENT, ANALYZE) goes with the last one before it that it belongs together with;
-// where there is none (a table that is gone afterwards and keeps what others need), with those behind it. What is
-// recreated goes with the DROP before it.
+// A neutral statement (COMMENT, ANALYZE) takes the stage of the last earlier piece that it conflicts with. If there is
+// none (a scratch table that later pieces need), it takes that of the later ones. A recreated object takes the stage of
+// its DROP.
 void place_neutral(std::vector<Piece>& pieces) {
   const auto is_of = [&](Stage stage) {
     return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral && one.stage == stage; });
   };
-  if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // there is only one stage to go with
+  if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // only one stage is present
     const Stage only = is_of(Stage::kPreDeploy) ? Stage::kPreDeploy : Stage::kPostDeploy;
     for (Piece& piece : pieces) piece.stage = only;
     return;
@@ -162,7 +162,7 @@ void place_neutral(std::vector<Piece>& pieces) {
   }
 }
 
-// A new table comes in the transaction of the first that is done to it: apart, it would be one that may be in use.
+// Creates a new table in the transaction that first uses it. In a separate file it would count as a table in use.
 void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   Piece& made = pieces[index];
   const Action& action = made.meaning.actions.front();

@@ -1,9 +1,9 @@
-// split.h - one migration as its pre-deploy and its post-deploy half, each in as many transactions as it needs.
+// split.h - splits one migration into pre-deploy and post-deploy parts, with as many transactions as each needs.
 //
-// The table of docs/split.md, row by row: what old code survives goes first, what it does not goes last, locks are held
-// shortly, scans run where nothing waits for them. Statements that need no rewriting keep every byte. What cannot be
-// split safely is refused with its recipe, and a reordering that is not provably harmless is refused with both
-// statements. Pure: no files, no database; what is known of the tables is an argument.
+// Implements the table in docs/split.md: changes compatible with old code come first and the rest last, locks are
+// brief, and scans do not block. Statements that need no rewriting keep every byte. A change that cannot be split
+// safely is refused with a recipe, and so is a reordering that is not provably harmless. Pure: the known schema is an
+// argument.
 #pragma once
 
 #include <cstddef>
@@ -24,23 +24,23 @@ inline constexpr std::size_t kSplitStatementsMax = 500;  // of one migration
 
 struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
-  bool organize = false;        // only sort the statements into halves; rewrite none
-  bool bridge_renames = false;  // both names work until the post-deploy half; else a rename is refused
+  bool organize = false;        // only sort the statements by stage; rewrite none
+  bool bridge_renames = false;  // both names work until post-deploy; otherwise a rename is refused
   bool allow_triggers = false;  // a backfill may fire the UPDATE triggers that the table is known to have
   bool drop_defaults = false;   // the code holds the defaults of new NOT NULL columns: drop them afterwards
-  // The stage of what cannot be told (a backfill, UNIQUE, a DO block); the file's own marker counts as well.
+  // The stage for ambiguous statements (a backfill, UNIQUE, a DO block). Defaults to the file's own marker.
   std::optional<Stage> unclear;
   // Bridging defaults, as SQL expressions: by "table.column", "column", or "" for all.
   std::map<std::string, std::string> defaults;
   StageRules stages;
-  // Of SQLite: what the migration's statements do in effect (SqliteReplay); empty: what they say.
+  // For SQLite, the statements' net effects (SqliteReplay). If empty, the statements are taken literally.
   std::vector<Meaning> effects;
-  const Schema* catalogue = nullptr;  // the database before the migration, where there is one
-  // Those before it, as they are written: what they say has to be said again where a CHECK is added anew.
+  const Schema* catalogue = nullptr;  // the database before the migration, if available
+  // The earlier migrations. Their text is needed to recreate a CHECK.
   std::span<const Migration> earlier = {};
 };
 
-// One file to be: a transaction, or what runs outside of one.
+// One output file: a transaction, or statements that run outside one.
 struct SplitPart {
   Stage stage = Stage::kPreDeploy;
   bool no_transaction = false;
@@ -52,7 +52,7 @@ struct SplitPart {
 struct SplitResult {
   std::vector<SplitPart> parts;  // in order; empty: there is nothing to split, `why_not` says why
   std::string why_not;
-  std::vector<std::string> notes;  // what a person should know: assumptions, what the split does not carry over
+  std::vector<std::string> notes;  // assumptions and limitations to show to the user
 };
 
 // `before`: the schema as the migrations before this one leave it. Errors

@@ -1,16 +1,16 @@
-// The rows of docs/split.md for SQLite, whose ALTER TABLE can do little: what it can, is done; what takes a rebuild of
-// the table is refused with its recipe. A rebuild that the author wrote stays as it is (split.cpp).
+// The SQLite rewrites of docs/split.md. A change that needs a table rebuild is refused with a recipe. A rebuild that
+// the author wrote is kept unchanged (split.cpp).
 #include "base/name.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/sqlite_replay.h"
 
 namespace syzygy {
 namespace {
 
-// A number, a text, a truth value: what ALTER TABLE ADD COLUMN takes as a default of a table with rows.
+// A number, string or boolean: the defaults that ADD COLUMN accepts on a non-empty table.
 bool is_literal(std::string_view expression) {
   Lexer lexer(Dialect::kSqlite, expression);
   auto token = lexer.next_visible();
@@ -26,7 +26,7 @@ bool is_literal(std::string_view expression) {
   return open == 0;
 }
 
-// What stands behind DEFAULT in an ADD COLUMN; empty: nothing.
+// The DEFAULT expression of an ADD COLUMN; empty if there is none.
 std::string default_in(std::string_view statement) {
   Lexer lexer(Dialect::kSqlite, statement);
   auto token = lexer.next_visible();
@@ -45,10 +45,10 @@ std::string default_in(std::string_view statement) {
 
 }  // namespace
 
-Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const JudgedAction& judged) {
-  if (judged.use != Use::kInUse) return std::nullopt;
+Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const ClassifiedAction& classified) {
+  if (classified.use != Use::kInUse) return std::nullopt;
   if (action.kind == ActionKind::kDropColumn) return drop_column_in_sqlite(action);
-  if (action.note == kRebuild) return std::nullopt;
+  if (action.detail == ActionDetail::kRebuild) return std::nullopt;
   const bool table = action.object.kind == ObjectKind::kTable;
   if (table && action.kind == ActionKind::kAddColumn) return add_column_in_sqlite(action);
   if (table && action.kind == ActionKind::kRename) return rename_in_sqlite(action);
@@ -58,8 +58,8 @@ Rewriter::Treated Rewriter::treat_in_sqlite(const Action& action, const JudgedAc
   if (!options_.unclear) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "creates a unique index on " + describe(action.on) +
-                      ": before the deployment only if old code never writes the same value twice, else after it. Say "
-                      "which: --stage pre_deploy or --stage post_deploy, or -- syzygy:stage in the file");
+                      ", which is safe before the deployment only if old code never writes duplicates. Pass --stage "
+                      "pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
   }
   Piece same;
   same.stage = *options_.unclear;
@@ -74,14 +74,12 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
   if (bridging) {
     const auto given = given_default(action);
     if (!given) {
-      return refuse(
-          "SPLIT_DEFAULT_NEEDED",
-          "adds " + described(action) +
-              ", NOT NULL without a default, and old code that runs beside it inserts rows without it (SQLite "
-              "refuses the statement as it is). Which value shall those have? Give it as a constant: "
-              "--default " +
-              action.part + "=VALUE (--default \"" + action.part + "=''\")",
-          {{"table", action.object.name}, {"column", action.part}});
+      return refuse("SPLIT_DEFAULT_NEEDED",
+                    "adds " + described(action) +
+                        " as NOT NULL without a default, which SQLite rejects, and old code inserts rows without it. "
+                        "Provide a constant value for those rows: --default " +
+                        action.part + "=VALUE (--default \"" + action.part + "=''\")",
+                    {{"table", action.object.name}, {"column", action.part}});
     }
     expression = *given;
   } else if (action.fills_itself && !action.generated) {
@@ -90,18 +88,18 @@ Rewriter::Treated Rewriter::add_column_in_sqlite(const Action& action) {
     return std::nullopt;
   }
   if (!is_literal(expression)) {
-    return refuse("SPLIT_REFUSED",
-                  "adds " + described(action) + " with the default " + printable(expression) +
-                      ", and SQLite adds a column to a table with rows only with a constant. Recipe: ADD COLUMN " +
-                      column + " without a default and without NOT NULL; UPDATE " + table + " SET " + column + " = " +
-                      printable(expression) + " WHERE " + column +
-                      " IS NULL; and, where rows of old code need the default as well, a rebuild of the table that "
-                      "gives the column its DEFAULT, which is pre_deploy");
+    return refuse("SPLIT_REFUSED", "adds " + described(action) + " with the default " + printable(expression) +
+                                       ", but SQLite accepts only a constant default when adding a column to a "
+                                       "non-empty table. Recipe: ADD COLUMN " +
+                                       column + " without a default and without NOT NULL; UPDATE " + table + " SET " +
+                                       column + " = " + printable(expression) + " WHERE " + column +
+                                       " IS NULL; and, if rows inserted by old code also need the default, rebuild the "
+                                       "table with the DEFAULT in a pre_deploy migration");
   }
   if (bridging || (options_.drop_defaults && action.not_null)) {
     notes_.push_back(place_ + ": the default " + expression + " of " + described(action) +
-                     " stays, since SQLite drops one only by rebuilding the table; where it must go, write that "
-                     "rebuild as a migration of its own: it is post_deploy");
+                     " is kept, because SQLite can drop a default only by rebuilding the table; to remove it, write "
+                     "that rebuild as a separate post_deploy migration");
   }
   if (!bridging) return std::nullopt;
   Piece piece;
@@ -114,27 +112,27 @@ Rewriter::Treated Rewriter::drop_column_in_sqlite(const Action& action) {
   if (known == nullptr || !known->not_null || known->has_default) return std::nullopt;
   return refuse("SPLIT_REFUSED",
                 "drops " + described(action) +
-                    ", which is NOT NULL without a default: until it is gone new code, which no longer names it, "
-                    "cannot insert, and SQLite changes that only by rebuilding the table. Recipe: a migration before "
-                    "this one that rebuilds the table (CREATE TABLE new, copy, DROP, RENAME) with the column nullable "
-                    "or with a DEFAULT, which is pre_deploy; this one after the deployment");
+                    ", which is NOT NULL without a default, so new code that omits it cannot insert until it is "
+                    "dropped. SQLite can change that only by rebuilding the table. Recipe: in an earlier pre_deploy "
+                    "migration, rebuild the table (CREATE TABLE new, copy, DROP, RENAME) with the column nullable or "
+                    "with a DEFAULT; run this one after the deployment");
 }
 
 Rewriter::Treated Rewriter::rename_in_sqlite(const Action& action) {
-  const std::string why = ": old code knows only the old name, new code only the new one. Recipe: ";
+  const std::string why = ", but old code uses only the old name and new code only the new one. Recipe: ";
   if (action.part.empty()) {
-    return refuse("SPLIT_REFUSED",
-                  "renames " + describe(action.object) + " to " + action.new_name + why +
-                      "keep the name and change only what the code calls it; or, over two releases, create the new "
-                      "table with triggers AFTER INSERT, UPDATE and DELETE that carry over what old code writes, copy "
-                      "the rows, and drop the old one when no old code runs. SQLite has no views that take writes, so "
-                      "there is no --bridge-renames");
+    return refuse(
+        "SPLIT_REFUSED",
+        "renames " + describe(action.object) + " to " + action.new_name + why +
+            "keep the name and change only what the code calls it; or, over two releases, create the new table, "
+            "forward old code's writes to it with AFTER INSERT, UPDATE and DELETE triggers, copy the rows, and drop "
+            "the old table once no old code is running. SQLite has no writable views, so there is no --bridge-renames");
   }
   return refuse("SPLIT_REFUSED",
                 "renames " + described(action) + " to " + action.new_name + why +
                     "keep the name and change only what the code calls it; or (expand, contract) add the new column, "
-                    "let the code write both and read the new one, and drop the old one a release later. A trigger of "
-                    "SQLite cannot change the row that is inserted, so there is no --bridge-renames");
+                    "have the code write both and read the new one, and drop the old one in a later release. An SQLite "
+                    "trigger cannot modify the inserted row, so there is no --bridge-renames");
 }
 
 }  // namespace syzygy

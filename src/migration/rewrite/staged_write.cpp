@@ -20,8 +20,8 @@ std::unexpected<Error> failed(const fs::path& path, const std::string& what, int
   const bool denied = error == EACCES || error == EPERM || error == EROFS;
   return failure(denied ? ErrorCode::kPermissionDenied : ErrorCode::kFailedPrecondition, "WRITE_FAILED",
                  path.string() + ": " + what + ": " + std::strerror(error) +
-                     (denied            ? "; give this user the right to write there"
-                      : error == ENOSPC ? "; make room, and run it again"
+                     (denied            ? "; give this user write permission there"
+                      : error == ENOSPC ? "; free some disk space and rerun the command"
                                         : ""),
                  {{"path", path.string()}});
 }
@@ -32,7 +32,7 @@ Result<void> sync_directory(const fs::path& path) {
   const int done = ::fsync(descriptor);
   const int error = errno;
   ::close(descriptor);
-  // Some filesystems cannot sync a directory, and say so.
+  // Some filesystems cannot sync a directory, and return EINVAL.
   if (done != 0 && error != EINVAL) return failed(path, "the directory cannot be synced", error);
   return {};
 }
@@ -59,11 +59,12 @@ Result<void> stage(const fs::path& aside, const fs::path& directory, const std::
     const fs::file_status status = fs::status(directory / file.name, error);
     const bool there = fs::exists(status);
     if (there && !file.replaces) {
-      return failure(ErrorCode::kFailedPrecondition, "WRITE_EXISTS",
-                     (directory / file.name).string() + " exists already, and is not overwritten; move it away",
-                     {{"path", (directory / file.name).string()}});
+      return failure(
+          ErrorCode::kFailedPrecondition, "WRITE_EXISTS",
+          (directory / file.name).string() + " already exists and will not be overwritten; move it elsewhere",
+          {{"path", (directory / file.name).string()}});
     }
-    // A new file has the rights of a new file; one that is replaced keeps its own.
+    // A new file gets the default permissions; a replaced one keeps its own.
     const fs::perms mode = there ? status.permissions() : fs::perms(0666);
     fs::create_directories((aside / file.name).parent_path(), error);  // formats with a folder for each migration
     if (error) return failed(aside / file.name, "its folder cannot be created", error.value());
@@ -84,7 +85,7 @@ Result<void> commit_staged_write(const fs::path& directory, const std::vector<St
                        directory.string(),
                    {{"path", staged.string()}});
   }
-  fs::remove_all(aside, error);  // of a run that did not come as far as its commit
+  fs::remove_all(aside, error);  // left by a run that did not commit
   fs::create_directory(aside, error);
   if (error) return failed(aside, "the directory cannot be created", error.value());
   auto done = stage(aside, directory, files);
@@ -100,7 +101,7 @@ Result<void> commit_staged_write(const fs::path& directory, const std::vector<St
 
 namespace {
 
-// Moves what lies in `staged` into `directory`: a folder as a whole, or, where it is there already, what is in it.
+// Moves the contents of `staged` into `directory`. A folder is moved whole, or merged if it already exists.
 Result<void> move_into_place(const fs::path& staged, const fs::path& directory, const std::string& prefix,
                              std::vector<std::string>& moved) {
   std::error_code error;
@@ -145,7 +146,7 @@ Result<void> write_staged(const fs::path& directory, const std::vector<StagedFil
   if (moved) return {};
   Error error = moved.error();
   error.message +=
-      "; the other files may be in place already: mend that, then syzygy split --finish " + directory.string();
+      "; other files may already be in place. Fix the error, then run syzygy split --finish " + directory.string();
   return std::unexpected(std::move(error));
 }
 

@@ -8,8 +8,7 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
-#include "migration/rules/words.h"
-#include "migration/sql/readers.h"
+#include "migration/rules/messages.h"
 
 namespace syzygy {
 namespace {
@@ -46,7 +45,7 @@ bool has_length_limit(std::string_view type) {
 
 }  // namespace
 
-// The CHECK as the migrations before this one wrote it, and as the schema has it still.
+// The CHECK's text from an earlier migration, if it still matches the schema.
 std::optional<std::string> Rewriter::written_check(const Action& action, const std::string& constraint) const {
   const KnownConstraint* known = directory_.constraint(action.object, constraint);
   if (known == nullptr || known->check.empty()) return std::nullopt;
@@ -66,16 +65,16 @@ std::optional<std::string> Rewriter::written_check(const Action& action, const s
   return std::nullopt;
 }
 
-// The rows stay as they are, and may have to be read all the same.
-Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, const JudgedAction& judged,
+// The table is not rewritten, but may still be scanned.
+Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, const ClassifiedAction& classified,
                                                         TypeWork work) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeChange change = type_change(schema_, known->type, action.type);
-  const bool told = judged.judgement.verdict != Verdict::kAmbiguous;
+  const bool told = classified.classification.verdict != Verdict::kAmbiguous;
   const std::string changes = "changes the type of " + described(action);
   if (work == TypeWork::kNone) {
     if (told || !change.alike || command_count(statement_) > 1) return std::nullopt;
-    Piece same;  // only the catalogue knows the old type: the file has to say the stage
+    Piece same;  // only the catalog knows the old type, so the file needs a stage marker
     same.stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
     same.needs_marker = true;
     return Pieces{std::move(same)};
@@ -84,27 +83,26 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
     return refuse(
         "SPLIT_REFUSED",
         changes +
-            ", for which PostgreSQL reads its partitions while everything waits. Recipe: drop the indexes and CHECKs "
-            "on it in a migration before it, and make them again behind it, partition by partition");
+            ", which makes PostgreSQL scan its partitions while blocking reads and writes. Recipe: drop the column's "
+            "indexes and CHECKs in an earlier migration, and recreate them partition by partition in a later one");
   }
   if (work != TypeWork::kChecks) {
-    return refuse("SPLIT_REFUSED",
-                  changes +
-                      ", for which PostgreSQL builds its indexes anew while everything waits. Recipe: drop them in a "
-                      "migration before it (DROP INDEX CONCURRENTLY), and build them again in one behind it (CREATE "
-                      "INDEX CONCURRENTLY)");
+    return refuse("SPLIT_REFUSED", changes +
+                                       ", which makes PostgreSQL rebuild its indexes while blocking reads and writes. "
+                                       "Recipe: drop them in an earlier migration (DROP INDEX CONCURRENTLY), and "
+                                       "recreate them in a later one (CREATE INDEX CONCURRENTLY)");
   }
   std::optional<Stage> stage = options_.unclear;
-  if (told) stage = is_pre(judged) ? Stage::kPreDeploy : Stage::kPostDeploy;
+  if (told) stage = is_pre(classified) ? Stage::kPreDeploy : Stage::kPostDeploy;
   if (!told && change.alike) stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, statement_, 60) + "\" " +
-                                            judged.judgement.why +
-                                            ". Say its stage: --stage pre_deploy or --stage post_deploy");
+                                            classified.classification.why +
+                                            ". Pass --stage pre_deploy or --stage post_deploy");
   }
   auto changed = as_written(*stage, action);
   if (!changed) return not_taken_apart();
-  // Added again in the same transaction, a CHECK holds for whatever is written at any time; what was there has kept it.
+  // A CHECK that is re-added in the same transaction is enforced throughout, and existing rows already satisfy it.
   const std::string table = "ALTER TABLE " + table_of(action);
   const bool later = *stage == Stage::kPreDeploy && options_.stages.new_constraint == Stage::kPostDeploy;
   Pieces pieces;
@@ -114,34 +112,33 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
   on_it.object = action.object;
   on_it.columns = {action.part};
   for (const KnownConstraint* check : schema_.lived_with(on_it)) {
-    if (schema_.constraint(action.object, check->name) != check) continue;  // it is gone already
+    if (schema_.constraint(action.object, check->name) != check) continue;  // already dropped
     if (check->kind != ConstraintKind::kCheck || !check->valid) continue;
     const std::string name = sql_name(check->name);
     const auto written = written_check(action, check->name);
     if (!written) {
-      return refuse(
-          "SPLIT_REFUSED",
-          changes + ", for which PostgreSQL checks " + check->name +
-              " for every row again while everything waits, and what that says is not known from the "
-              "migrations before it. Recipe: in one migration drop it, change the type, and add it again with "
-              "NOT VALID; then VALIDATE CONSTRAINT in a migration of its own");
+      return refuse("SPLIT_REFUSED",
+                    changes + ", which makes PostgreSQL recheck " + check->name +
+                        " for every row while blocking reads and writes, and no earlier migration defines that "
+                        "constraint. Recipe: in one migration drop it, change the type, and add it again NOT VALID; "
+                        "then run VALIDATE CONSTRAINT in a separate migration");
     }
     pieces.push_back(piece(*stage, 0, table + " DROP CONSTRAINT " + name));
     added.push_back(piece(*stage, 0, table + " ADD CONSTRAINT " + name + " " + *written + " NOT VALID"));
     validated.push_back(
         piece(later ? Stage::kPostDeploy : *stage, later ? 0 : 1, table + " VALIDATE CONSTRAINT " + name));
   }
-  if (pieces.empty()) return std::nullopt;  // new here, and so validated behind it
+  if (pieces.empty()) return std::nullopt;  // the CHECKs are new, and validated later
   pieces.push_back(std::move(*changed));
   std::ranges::move(added, std::back_inserter(pieces));
   std::ranges::move(validated, std::back_inserter(pieces));
   return pieces;
 }
 
-Rewriter::Treated Rewriter::change_type(const Action& action, const JudgedAction& judged) {
+Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeWork work = type_work(schema_, action, utc_);
-  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, judged, work);
+  if (known != nullptr && work != TypeWork::kRewrite) return change_type_without_rewrite(action, classified, work);
   const auto type = type_of(statement_, action.position);
   if (!type) return not_taken_apart();
   const std::string changes = "changes the type of " + described(action);
@@ -219,7 +216,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const JudgedAction
   Action reads;
   reads.kind = ActionKind::kSelect;
   reads.object = action.object;
-  reads.note = kReadsInBody;
+  reads.detail = ActionDetail::kReadInBody;
   reads.columns = preconditions.conversion.columns;
   if (reads.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
   pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));

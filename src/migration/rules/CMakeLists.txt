@@ -1,10 +1,10 @@
 # One hazard per file; registry.cpp lists them.
-syzygy_library(syzygy_migration_rules ignore.cpp linter.cpp locks.cpp own_words.cpp page.cpp registry.cpp words.cpp
+syzygy_library(syzygy_migration_rules ignore.cpp linter.cpp locks.cpp tool_syntax.cpp page.cpp registry.cpp messages.cpp
   add_not_null_column.cpp attach_partition.cpp bad_ignore.cpp char_column.cpp check_scan.cpp cluster.cpp
   column_twice.cpp create_index.cpp create_partition.cpp create_trigger.cpp default_dropped_at_once.cpp
   delete_everything.cpp detach_partition.cpp domain_column.cpp domain_constraint.cpp drop_cascade.cpp drop_column.cpp
   drop_default.cpp drop_index.cpp drop_not_null_column.cpp drop_routine_or_type.cpp drop_schema.cpp drop_table.cpp
-  drop_unique.cpp drop_view.cpp dropped_data.cpp enum_value_in_use.cpp exclude_scan.cpp foreign_key_scan.cpp
+  drop_unique.cpp drop_view.cpp dropped_data.cpp enum_value_in_use.cpp exclude_scan.cpp fingerprint.cpp foreign_key_scan.cpp
   generated_column.cpp hidden_character.cpp hidden_invalid_index.cpp identifier_too_long.cpp identity_column.cpp
   int_key.cpp json_column.cpp lock_table.cpp loosen_constraint.cpp move_or_rename_schema.cpp narrow_type.cpp
   new_check.cpp new_foreign_key.cpp new_unique.cpp no_lock_timeout.cpp no_way_back.cpp not_in_transaction.cpp

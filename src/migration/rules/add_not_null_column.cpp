@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,7 +8,7 @@ void check_add_not_null_column(const Action& action, const Subject&, Report& rep
   if (action.kind != ActionKind::kAddColumn || !action.not_null || action.fills_itself) return;
   const std::string table = sql_name(action.object);
   report.add("adds " + part_of(action) +
-                 ", NOT NULL without a default: it fails on a table with rows, and breaks what old code inserts",
+                 ", NOT NULL without a default: this fails on a non-empty table and breaks old code's inserts",
              "pre_deploy:  ALTER TABLE " + table + " ADD COLUMN " + sql_name(action.part) + " " + action.type +
                  " NOT NULL DEFAULT ...;\npost_deploy: ALTER TABLE " + table + " ALTER COLUMN " +
                  sql_name(action.part) + " DROP DEFAULT;");
@@ -25,11 +25,11 @@ const Rule kAddNotNullColumn{
     .sqlite = true,
     .triggers = "ADD COLUMN ... NOT NULL without a DEFAULT, identity or generated value, on a table in use.",
     .why =
-        "The statement fails where the table has rows. Where it has none, every INSERT of old code fails from then on, "
-        "because it does not name the column.",
+        "The statement fails if the table has rows. If it is empty, every INSERT from old code fails afterwards, "
+        "because it omits the column.",
     .safe = R"sql(-- pre_deploy: old code's rows get the default
 ALTER TABLE orders ADD COLUMN channel text NOT NULL DEFAULT 'web';
--- post_deploy, once all code names the column
+-- post_deploy, once all code sets the column
 ALTER TABLE orders ALTER COLUMN channel DROP DEFAULT;)sql",
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN channel text NOT NULL", .refused_as = "23502"}},
     .silent = {{.sql = "ALTER TABLE orders ADD COLUMN channel text NOT NULL DEFAULT 'web'"},

@@ -1,16 +1,16 @@
 #include <algorithm>
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_attach_partition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kAttachPartition || action.note == "INHERIT" ||
+  if (action.kind != ActionKind::kAttachPartition || action.detail == ActionDetail::kInherit ||
       action.object.kind != ObjectKind::kTable)
     return;
   const KnownTable* parent = subject.schema.table(action.object);
-  // Its bounds are not compared: a valid CHECK on what tells the partitions apart is taken to say them.
+  // The bounds are not compared: any valid CHECK on the partition key is assumed to imply them.
   const auto is_spared = [&](const ObjectName& name) {
     if (subject.is_new(name) || subject.schema.is_small(name)) return true;
     if (parent != nullptr && !parent->placed_by.empty())
@@ -24,29 +24,29 @@ void check_attach_partition(const Action& action, const Subject& subject, Report
       rest != nullptr && !is_spared(rest->name)) {
     report.add("attaches " + describe(action.other) + " and reads the default partition, " + describe(rest->name) +
                    ", under a lock",
-               "Before it, a CHECK on " + sql_name(rest->name) +
-                   " that keeps the new bounds out: NOT VALID, then VALIDATE CONSTRAINT.");
+               "First add a CHECK on " + sql_name(rest->name) +
+                   " that excludes the new bounds: NOT VALID, then VALIDATE CONSTRAINT.");
   }
   if (is_spared(action.other)) return;
   report.add("attaches " + describe(action.other) + " to " + describe(action.object) +
-             " and reads all of it under a lock, as no CHECK is known that spares it");
+             " and scans it under a lock, because no known CHECK implies the partition bounds");
 }
 
 }  // namespace
 
 const Rule kAttachPartition{
     .id = "attach-partition",
-    .title = "A partition is attached that has to be read first",
+    .title = "Attaching a partition scans it under a lock",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
-    .tables = Tables::kAny,  // the partition is read, however new its table is
+    .tables = Tables::kAny,  // the partition is scanned even if its parent is new
     .triggers = "ATTACH PARTITION of a table without a valid CHECK that implies the bounds.",
     .why =
-        "It reads the whole partition under an ACCESS EXCLUSIVE lock on it, to see that every row belongs there. With "
-        "such a CHECK it does not.",
+        "PostgreSQL scans the whole partition under an ACCESS EXCLUSIVE lock to verify that every row is within the "
+        "bounds. A matching CHECK avoids the scan.",
     .safe =
         R"sql(ALTER TABLE events_2026 ADD CONSTRAINT in_2026 CHECK (day >= '2026-01-01' AND day < '2027-01-01' AND day IS NOT NULL) NOT VALID;
--- each in a transaction of its own
+-- each in a separate transaction
 ALTER TABLE events_2026 VALIDATE CONSTRAINT in_2026;
 ALTER TABLE events ATTACH PARTITION events_2026 FOR VALUES FROM ('2026-01-01') TO ('2027-01-01');
 ALTER TABLE events_2026 DROP CONSTRAINT in_2026;)sql",

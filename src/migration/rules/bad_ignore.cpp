@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 const Rule kBadIgnore{
@@ -9,8 +9,10 @@ const Rule kBadIgnore{
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .sqlite = true,
-    .triggers = "-- syzygy:ignore with a rule that there is not, or without a reason.",
-    .why = "It ignores nothing, and hides that. The reason is for who reads the file next year.",
+    .triggers = "-- syzygy:ignore with an unknown rule, or without a reason.",
+    .why =
+        "The comment looks like a suppression but has no effect. The reason tells later readers why the finding is "
+        "acceptable.",
     .safe = "-- syzygy:ignore drop-column because nobody reads it since 3.2",
     .fires = {{.sql = R"sql(-- syzygy:ignore drop-colum because nobody reads it
 ALTER TABLE orders DROP COLUMN note)sql"},

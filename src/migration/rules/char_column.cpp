@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -19,8 +19,8 @@ const Rule kCharColumn{
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
     .triggers = "A column of type char(n).",
-    .why = "It pads with blanks, which then count or do not, and saves nothing.",
-    .safe = "text, with a CHECK of its length where it matters",
+    .why = "Values are padded with spaces, which some operations count and others ignore, and it saves no storage.",
+    .safe = "text, with a CHECK on its length if needed",
     .fires = {{.sql = "CREATE TABLE parcels (code char(3))"}},
     .silent = {{.sql = "CREATE TABLE parcels (code varchar(3))"}},
     .check = check_char_column,

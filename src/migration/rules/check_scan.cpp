@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,10 +8,10 @@ void check_check_scan(const Action& action, const Subject& subject, Report& repo
   if (action.kind == ActionKind::kAddColumn && action.object.kind == ObjectKind::kTable) {
     for (const Action& part : action.parts) {
       if (part.constraint != ConstraintKind::kCheck) continue;
-      report.add("adds " + part_of(action) + " with a CHECK, and checks every row while everything waits",
+      report.add("adds " + part_of(action) + " with a CHECK, and checks every row while blocking reads and writes",
                  "add the column without its CHECK, then\nALTER TABLE " + sql_name(action.object) + " ADD CONSTRAINT " +
                      sql_name(servers_name(part)) +
-                     " CHECK (...) NOT VALID;\n-- in a transaction of its own\nALTER TABLE " + sql_name(action.object) +
+                     " CHECK (...) NOT VALID;\n-- in a separate transaction\nALTER TABLE " + sql_name(action.object) +
                      " VALIDATE CONSTRAINT " + sql_name(servers_name(part)) + ";");
       return;
     }
@@ -20,7 +20,7 @@ void check_check_scan(const Action& action, const Subject& subject, Report& repo
   const std::string column = action.columns.size() == 1 ? action.columns.front() + "_" : "";
   const std::string name = action.part.empty() ? action.object.name + "_" + column + "check" : action.part;
   report.add("adds a CHECK" + (action.part.empty() ? "" : " " + action.part) + " to " + describe(action.object) +
-                 " and checks every row while everything waits",
+                 " and checks every row while blocking reads and writes",
              in_body(subject) ? std::string() : not_valid_text(action, subject, name));
 }
 
@@ -29,16 +29,14 @@ void check_check_scan(const Action& action, const Subject& subject, Report& repo
 const Rule kCheckScan{
     .id = "check-scan",
     .aliases = {"constraint-missing-not-valid"},
-    .title = "A CHECK is checked while everything waits",
+    .title = "Adding a CHECK scans the table and blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "ADD CHECK without NOT VALID, or ADD COLUMN with a CHECK, on a table in use.",
-    .why =
-        "It takes an ACCESS EXCLUSIVE lock and reads the whole table while it holds it: not even a SELECT gets "
-        "through.",
+    .why = "PostgreSQL scans the whole table under an ACCESS EXCLUSIVE lock, which blocks even SELECT.",
     .safe = R"sql(ALTER TABLE orders ADD CONSTRAINT orders_note_short CHECK (length(note) < 50) NOT VALID;
--- in a transaction of its own
+-- in a separate transaction
 ALTER TABLE orders VALIDATE CONSTRAINT orders_note_short;)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},
     .fires = {{.sql = "ALTER TABLE orders ADD CONSTRAINT orders_note_short CHECK (length(note) < 50)"},

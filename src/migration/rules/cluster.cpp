@@ -1,27 +1,27 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_cluster(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.note != "CLUSTER") return;
-  report.add("CLUSTER writes " +
+  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kCluster) return;
+  report.add("CLUSTER rewrites " +
              (action.object.name.empty() ? std::string("every clustered table") : describe(action.object)) +
-             " anew while everything waits");
+             " and blocks reads and writes until it finishes");
 }
 
 }  // namespace
 
 const Rule kCluster{
     .id = "cluster",
-    .title = "CLUSTER rewrites the table while everything waits",
+    .title = "CLUSTER rewrites the table and blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "CLUSTER of a table in use.",
-    .why = "It writes the table and its indexes anew under an ACCESS EXCLUSIVE lock.",
-    .safe = "Use an extension that does it beside running code (pg_repack), outside of migrations.",
+    .why = "It rewrites the table and its indexes under an ACCESS EXCLUSIVE lock.",
+    .safe = "Use an extension that works online, such as pg_repack, outside migrations.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},
     .fires = {{.sql = "CLUSTER orders USING orders_number"}},
     .silent = {{.sql = "ALTER TABLE orders CLUSTER ON orders_number"}},

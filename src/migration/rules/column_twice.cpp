@@ -2,8 +2,8 @@
 #include <string_view>
 #include <unordered_set>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -41,11 +41,11 @@ const Rule kColumnTwice{
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .triggers =
-        "CREATE TABLE, CREATE VIEW or ALTER TABLE ... ADD COLUMN with one name for two columns; INSERT, UPDATE or "
-        "MERGE with two values for one.",
+        "CREATE TABLE, CREATE VIEW or ALTER TABLE ... ADD COLUMN with two columns of the same name; INSERT, UPDATE or "
+        "MERGE with two values for one column.",
     .why =
-        "PostgreSQL refuses the statement, whatever the types: mostly a line was copied, and its name was not changed. "
-        "Names without quotes are the same in capitals and small letters.",
+        "PostgreSQL rejects the statement. Usually a line was copied and its name left unchanged. Unquoted names are "
+        "case-insensitive.",
     .safe = "ALTER TABLE orders ADD COLUMN sent_at timestamptz, ADD COLUMN paid_at timestamptz;",
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN sent_at timestamptz, ADD COLUMN Sent_At timestamptz",
                .refused_as = "42701"},

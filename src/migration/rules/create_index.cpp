@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,20 +8,20 @@ namespace {
 void check_create_index(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kIndex || action.concurrently) return;
   const KnownTable* table = subject.schema.table(action.on);
-  if (action.note == "ONLY" && table != nullptr && table->partitioned) return;  // is empty, and reads nothing
+  if (action.detail == ActionDetail::kOnOnly && table != nullptr && table->partitioned) return;  // scans nothing
   const std::string name = sql_name(action.object.name.empty() ? action.on.name + "_idx" : action.object.name);
   const std::string unique = action.constraint == ConstraintKind::kUnique ? "UNIQUE " : "";
   if (table != nullptr && table->partitioned) {
     if (partitions_have(action, subject)) return;
-    report.add("builds an index on all partitions of " + describe(action.on) + " while writes wait",
+    report.add("builds an index on all partitions of " + describe(action.on) + " while blocking writes",
                "CREATE " + unique + "INDEX ON ONLY " + sql_name(action.on) +
                    " ...; then CREATE INDEX CONCURRENTLY on each partition, and ALTER INDEX ... ATTACH PARTITION");
     return;
   }
-  // In a body the statement is another one.
+  // Inside a body, the statement's text is not the CREATE INDEX.
   const std::string made =
       in_body(subject) ? "CREATE " + unique + "INDEX CONCURRENTLY " + name + " ON ...;" : concurrently_text(subject);
-  report.add("builds an index on " + describe(action.on) + " while writes to it wait",
+  report.add("builds an index on " + describe(action.on) + " while blocking writes to it",
              "-- syzygy:no-transaction\n" + made);
 }
 
@@ -30,12 +30,14 @@ void check_create_index(const Action& action, const Subject& subject, Report& re
 const Rule kCreateIndex{
     .id = "create-index",
     .aliases = {"CREATE_INDEX", "require-concurrent-index-creation"},
-    .title = "An index is built while writes wait",
+    .title = "Building an index blocks writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "CREATE INDEX without CONCURRENTLY on a table in use.",
-    .why = "It reads the whole table under a SHARE lock: every INSERT, UPDATE and DELETE waits until it is built.",
+    .why =
+        "PostgreSQL scans the whole table under a SHARE lock, which blocks INSERT, UPDATE and DELETE until the index "
+        "is built.",
     .safe = R"sql(-- syzygy:no-transaction
 CREATE INDEX CONCURRENTLY orders_total ON orders (total);)sql",
     .claim = Claim{.lock = LockMode::kShare, .scans = true},

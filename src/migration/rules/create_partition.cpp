@@ -1,11 +1,12 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_create_partition(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kCreate || action.note != "PARTITION OF" || subject.is_new(action.other)) return;
+  if (action.kind != ActionKind::kCreate || action.detail != ActionDetail::kPartitionOf || subject.is_new(action.other))
+    return;
   report.add("creates " + describe(action.object) + " as a partition while every query of " + describe(action.other) +
                  " waits",
              "CREATE TABLE " + sql_name(action.object) + " (LIKE " + sql_name(action.other) +
@@ -17,14 +18,14 @@ void check_create_partition(const Action& action, const Subject& subject, Report
 
 const Rule kCreatePartition{
     .id = "create-partition",
-    .title = "A partition is created in place while everything waits",
+    .title = "Creating a partition in place blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
     .triggers = "CREATE TABLE ... PARTITION OF a parent in use.",
     .why =
-        "It takes an ACCESS EXCLUSIVE lock on the parent. CREATE TABLE (LIKE ...) and ATTACH PARTITION lets queries "
-        "through.",
+        "It takes an ACCESS EXCLUSIVE lock on the parent. CREATE TABLE (LIKE ...) followed by ATTACH PARTITION does "
+        "not block queries.",
     .safe = R"sql(CREATE TABLE events_2027 (LIKE events INCLUDING ALL);
 ALTER TABLE events ATTACH PARTITION events_2027 FOR VALUES FROM ('2027-01-01') TO ('2028-01-01');)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .table = "events"},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -9,10 +9,10 @@ void check_default_dropped_at_once(const Action& action, const Subject& subject,
   const Action* added = subject.done.find(ActionKind::kAddColumn, action.object, action.part);
   const bool set = subject.done.find(ActionKind::kSetNotNull, action.object, action.part) != nullptr;
   if (added == nullptr || (!added->not_null && !set)) return;
-  report.add("drops the default of " + part_of(action) +
-                 " in the migration that adds it NOT NULL, so that what old code inserts fails",
-             "post_deploy, in a migration of its own: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " +
-                 sql_name(action.part) + " DROP DEFAULT;");
+  report.add(
+      "drops the default of " + part_of(action) + " in the migration that adds it NOT NULL, so old code's inserts fail",
+      "post_deploy, in a separate migration: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " +
+          sql_name(action.part) + " DROP DEFAULT;");
 }
 
 }  // namespace
@@ -20,16 +20,15 @@ void check_default_dropped_at_once(const Action& action, const Subject& subject,
 const Rule kDefaultDroppedAtOnce{
     .id = "default-dropped-at-once",
     .aliases = {"NOT_NULL_DEFAULT_DROPPED"},
-    .title = "A default that is added and dropped in one stage",
+    .title = "A default is added and dropped in the same stage",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .sqlite = true,
-    .triggers =
-        "A NOT NULL column is added with a DEFAULT, and the same migration drops that default, as Django writes it.",
-    .why = "The default fills the rows that are there; the rows that old code inserts afterwards find none, and fail.",
+    .triggers = "A NOT NULL column is added with a DEFAULT, and the same migration drops that default, as Django does.",
+    .why = "The default fills the existing rows, but old code's later inserts have no value for the column and fail.",
     .safe = R"sql(-- pre_deploy
 ALTER TABLE orders ADD COLUMN channel text NOT NULL DEFAULT 'web';
--- post_deploy, in a migration of its own
+-- post_deploy, in a separate migration
 ALTER TABLE orders ALTER COLUMN channel DROP DEFAULT;)sql",
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text DEFAULT 'web' NOT NULL;
 ALTER TABLE orders ALTER COLUMN channel DROP DEFAULT)sql",

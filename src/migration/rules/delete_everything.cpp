@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -18,8 +18,8 @@ const Rule kDeleteEverything{
     .severity = Severity::kError,
     .sqlite = true,
     .triggers = "DELETE without WHERE on a table in use.",
-    .why = "Its rows are gone for old and new code, and there is no way back.",
-    .safe = "Say which rows: DELETE FROM orders WHERE state = 'void';",
+    .why = "The rows are lost for both old and new code, and a down migration cannot restore them.",
+    .safe = "Select the rows: DELETE FROM orders WHERE state = 'void';",
     .fires = {{.sql = "DELETE FROM orders", .seen = "SELECT count(*) = 0 FROM orders"}},
     .silent = {{.sql = "DELETE FROM orders WHERE state = 'void'"},
                {.sql = "CREATE TABLE parcels (id bigint); DELETE FROM parcels"}},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -7,21 +7,21 @@ namespace {
 void check_domain_column(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kAddColumn || !subject.schema.is_constrained_domain(action.type)) return;
   report.add("adds " + part_of(action) + " of the domain " + action.type +
-             ", which checks its values: the table is written anew while everything waits");
+             ", which checks its values: the table is rewritten while blocking reads and writes");
 }
 
 }  // namespace
 
 const Rule kDomainColumn{
     .id = "domain-column",
-    .title = "A column of a domain that checks its values writes the whole table anew",
+    .title = "Adding a column of a constrained domain rewrites the table",
     .group = HazardGroup::kRewrites,
     .severity = Severity::kWarning,
     .tables = Tables::kFilled,
     .triggers = "ADD COLUMN whose type is a domain with a constraint.",
     .why =
-        "PostgreSQL before 19 computes and checks the value for each row: the table is written anew under an ACCESS "
-        "EXCLUSIVE lock.",
+        "Before version 19, PostgreSQL computes and checks the value for each row, which rewrites the table under an "
+        "ACCESS EXCLUSIVE lock.",
     .safe = R"sql(ALTER TABLE orders ADD COLUMN pieces integer;
 ALTER TABLE orders ADD CONSTRAINT orders_pieces_positive CHECK (pieces > 0) NOT VALID;)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -9,7 +9,7 @@ void check_domain_constraint(const Action& action, const Subject&, Report& repor
   const bool constrains = action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
   if (!constrains) return;
   report.add("adds a constraint to " + describe(action.object) +
-                 ": every table with a column of it is scanned, and old code may not keep it",
+                 ": every table that uses the domain is scanned, and old code may violate it",
              {}, action.not_valid ? When::kBeforeDeployment : When::kAlways);
 }
 
@@ -18,15 +18,15 @@ void check_domain_constraint(const Action& action, const Subject&, Report& repor
 const Rule kDomainConstraint{
     .id = "domain-constraint",
     .aliases = {"ban-alter-domain-with-add-constraint"},
-    .title = "A domain in use gets a constraint",
+    .title = "A constraint is added to a domain in use",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers = "ALTER DOMAIN ... ADD CONSTRAINT or SET NOT NULL.",
     .why =
-        "Every column of the domain is checked at once, under a lock of its table; from then on each value that old "
-        "code writes into any of them is checked, too.",
+        "PostgreSQL checks every column of the domain immediately, under a lock on its table. Afterwards it also "
+        "checks every value that old code writes to those columns.",
     .safe = R"sql(ALTER DOMAIN positive ADD CONSTRAINT positive_small CHECK (VALUE < 1000) NOT VALID;  -- post_deploy
-ALTER DOMAIN positive VALIDATE CONSTRAINT positive_small;  -- in a transaction of its own)sql",
+ALTER DOMAIN positive VALIDATE CONSTRAINT positive_small;  -- in a separate transaction)sql",
     .fires = {{.sql = "ALTER DOMAIN positive ADD CONSTRAINT positive_small CHECK (VALUE < 1000)",
                .breaks = "UPDATE orders SET boxes = 2000",
                .claim = Claim{.lock = LockMode::kShare, .scans = true}}},

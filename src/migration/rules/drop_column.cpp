@@ -1,12 +1,12 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_drop_column(const Action& action, const Subject&, Report& report) {
   if (action.kind != ActionKind::kDropColumn) return;
-  report.add("drops " + part_of(action) + " while old code still names it",
+  report.add("drops " + part_of(action) + " while old code still references it",
              "post_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " + sql_name(action.part) + ";");
 }
 
@@ -20,13 +20,13 @@ const Rule kDropColumn{
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .sqlite = true,
-    .triggers = "DROP COLUMN in a migration that runs before the deployment, or whose stage is not told.",
+    .triggers = "DROP COLUMN in a migration that runs before the deployment, or whose stage is ambiguous.",
     .why =
-        "Old code names the column in its INSERT, UPDATE and SELECT statements (an ORM names every column), and fails "
-        "from the moment it is gone.",
-    .safe = R"sql(-- pre_deploy, where the column is NOT NULL: let new code leave it out
+        "Old code references the column in its INSERT, UPDATE and SELECT statements (an ORM lists every column), which "
+        "fail as soon as it is dropped.",
+    .safe = R"sql(-- pre_deploy, if the column is NOT NULL: let new code omit it
 ALTER TABLE orders ALTER COLUMN note DROP NOT NULL;
--- post_deploy, when no old code runs
+-- post_deploy, once no old code is running
 ALTER TABLE orders DROP COLUMN note;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 ALTER TABLE orders DROP COLUMN note)sql",

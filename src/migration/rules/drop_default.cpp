@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -12,7 +12,7 @@ void check_drop_default(const Action& action, const Subject& subject, Report& re
     return;
   if (subject.done.find(ActionKind::kAddColumn, action.object, action.part) != nullptr)
     return;  // default-dropped-at-once
-  report.add("drops the default of " + part_of(action) + ", which old code leaves to it",
+  report.add("drops the default of " + part_of(action) + ", which old code relies on",
              "post_deploy: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
                  " DROP DEFAULT;");
 }
@@ -28,9 +28,9 @@ const Rule kDropDefault{
     .sqlite = true,
     .triggers =
         "DROP DEFAULT, SET DEFAULT NULL, DROP IDENTITY or DROP EXPRESSION before the deployment, on a column that is "
-        "NOT NULL as far as is known.",
-    .why = "Old code leaves the column out of its INSERT statements, and fails.",
-    .safe = R"sql(-- post_deploy, once all code names the column
+        "not known to be nullable.",
+    .why = "Old code omits the column from its INSERT statements, which then fail.",
+    .safe = R"sql(-- post_deploy, once all code sets the column
 ALTER TABLE orders ALTER COLUMN state DROP DEFAULT;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 ALTER TABLE orders ALTER COLUMN state DROP DEFAULT)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,14 +8,12 @@ void check_drop_index(const Action& action, const Subject& subject, Report& repo
   if (!drops(action, ObjectKind::kIndex) || action.concurrently) return;
   const KnownTable* table = subject.schema.table(table_of(action, subject.schema));
   if (table != nullptr && table->partitioned) {  // PostgreSQL refuses CONCURRENTLY there
-    report.add(
-        "drops " + describe(action.object) + " under an ACCESS EXCLUSIVE lock of its table and its partitions",
-        "SET lock_timeout = '2s';  -- gives up instead of making everything wait behind it; then try again\nDROP "
-        "INDEX " +
-            sql_name(action.object) + ";");
+    report.add("drops " + describe(action.object) + " under an ACCESS EXCLUSIVE lock on its table and its partitions",
+               "SET lock_timeout = '2s';  -- fails instead of blocking other queries; retry if it does\nDROP INDEX " +
+                   sql_name(action.object) + ";");
     return;
   }
-  report.add("drops " + describe(action.object) + " under an ACCESS EXCLUSIVE lock of its table",
+  report.add("drops " + describe(action.object) + " under an ACCESS EXCLUSIVE lock on its table",
              "-- syzygy:no-transaction\nDROP INDEX CONCURRENTLY " + std::string(action.if_exists ? "IF EXISTS " : "") +
                  sql_name(action.object) + ";");
 }
@@ -25,14 +23,14 @@ void check_drop_index(const Action& action, const Subject& subject, Report& repo
 const Rule kDropIndex{
     .id = "drop-index",
     .aliases = {"DROP_INDEX", "require-concurrent-index-deletion"},
-    .title = "An index is dropped while everything waits",
+    .title = "Dropping an index blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kWarning,
     .tables = Tables::kFilled,
     .triggers = "DROP INDEX without CONCURRENTLY.",
     .why =
-        "It takes an ACCESS EXCLUSIVE lock on the table: it waits for every transaction that uses it, and everything "
-        "that comes after waits behind it.",
+        "It takes an ACCESS EXCLUSIVE lock on the table, so it waits for every transaction that uses the table and "
+        "blocks all later queries.",
     .safe = R"sql(-- syzygy:no-transaction
 DROP INDEX CONCURRENTLY orders_note;)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive},

@@ -1,18 +1,19 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
-// Another column takes its name soon after, as a change of type in two steps ends: new code never lacks it.
+// Another column is renamed to this name soon after, as at the end of a two-step type change, so new code never lacks
+// it.
 bool another_takes_its_name(const Action& dropped, const Subject& subject) {
   constexpr std::size_t kNear = 8;  // statements
   const auto near = subject.meanings.subspan(subject.index, std::min(kNear, subject.meanings.size() - subject.index));
   return std::ranges::any_of(near, [&](const Meaning& meaning) {
     return std::ranges::any_of(meaning.actions, [&](const Action& one) {
-      return one.kind == ActionKind::kRename && one.note == "column" && one.new_name == dropped.part &&
+      return one.kind == ActionKind::kRename && one.detail == ActionDetail::kColumn && one.new_name == dropped.part &&
              same_object(one.object, dropped.object);
     });
   });
@@ -24,7 +25,7 @@ void check_drop_not_null_column(const Action& action, const Subject& subject, Re
   if (omittable.value_or(!subject.assume_required)) return;
   if (another_takes_its_name(action, subject)) return;
   report.add("drops " + part_of(action) + (omittable ? ", which is" : ", which no migration defines and so may be") +
-                 " NOT NULL without a default: until this ran, what new code inserts fails",
+                 " NOT NULL without a default: new code's inserts fail until this migration has run",
              "pre_deploy:  ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
                  " DROP NOT NULL;\npost_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " +
                  sql_name(action.part) + ";");
@@ -34,16 +35,14 @@ void check_drop_not_null_column(const Action& action, const Subject& subject, Re
 
 const Rule kDropNotNullColumn{
     .id = "drop-not-null-column",
-    .title = "A NOT NULL column is dropped without its prelude",
+    .title = "A NOT NULL column is dropped without first making it nullable",
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kError,
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers = "DROP COLUMN after the deployment of a column that is NOT NULL and has no default.",
-    .why =
-        "New code does not know the column and leaves it out: between the deployment and this migration its INSERT "
-        "statements fail.",
-    .safe = R"sql(-- pre_deploy, in a migration of its own
+    .why = "New code omits the column, so its INSERT statements fail between the deployment and this migration.",
+    .safe = R"sql(-- pre_deploy, in a separate migration
 ALTER TABLE orders ALTER COLUMN number DROP NOT NULL;
 -- post_deploy
 ALTER TABLE orders DROP COLUMN number;)sql",

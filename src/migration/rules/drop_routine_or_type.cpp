@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -10,7 +10,7 @@ void check_drop_routine_or_type(const Action& action, const Subject& subject, Re
                     drops(action, ObjectKind::kDomain) || drops(action, ObjectKind::kSequence) ||
                     drops(action, ObjectKind::kExtension);
   if (!ours) return;
-  if (is_made_again(action.object, subject) || is_named_here(action.object, subject)) return;
+  if (is_recreated_later(action.object, subject) || is_named_here(action.object, subject)) return;
   report.add("drops " + describe(action.object) + " while old code may still use it");
 }
 
@@ -23,11 +23,11 @@ const Rule kDropRoutineOrType{
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .triggers =
-        "DROP FUNCTION, PROCEDURE, TYPE, DOMAIN, SEQUENCE or EXTENSION before the deployment, without creating it anew "
-        "in the same transaction; not of what the same migration has renamed before, which rename-routine-or-type "
-        "tells.",
+        "DROP FUNCTION, PROCEDURE, TYPE, DOMAIN, SEQUENCE or EXTENSION before the deployment, unless the same "
+        "transaction recreates the object. If the migration renamed it first, rename-routine-or-type reports it "
+        "instead.",
     .why = "Old code, or a default, trigger or view that it relies on, still calls it or casts to it.",
-    .safe = R"sql(-- post_deploy, when no old code runs
+    .safe = R"sql(-- post_deploy, once no old code is running
 DROP FUNCTION order_count();)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 DROP FUNCTION order_count())sql",

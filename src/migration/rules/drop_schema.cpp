@@ -1,16 +1,17 @@
-#include "base/shown.h"
+#include "base/escaping.h"
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_drop_schema(const Action& action, const Subject&, Report& report) {
-  if (drops(action, ObjectKind::kDatabase)) report.add("drops " + describe(action.object) + ", with all that is in it");
-  const bool owned = drops(action, ObjectKind::kOther) && action.note == "everything owned by";
+  if (drops(action, ObjectKind::kDatabase))
+    report.add("drops " + describe(action.object) + ", including all its contents");
+  const bool owned = drops(action, ObjectKind::kOther) && action.detail == ActionDetail::kOwnedBy;
   if (owned) report.add("drops everything that " + shown(action.object.name) + " owns in this database");
   if (drops(action, ObjectKind::kSchema)) {
-    report.add("drops " + describe(action.object) + " while old code may still use what is in it", {},
+    report.add("drops " + describe(action.object) + " while old code may still use its objects", {},
                When::kBeforeDeployment);
   }
 }
@@ -20,14 +21,13 @@ void check_drop_schema(const Action& action, const Subject&, Report& report) {
 const Rule kDropSchema{
     .id = "drop-schema",
     .aliases = {"ban-drop-database"},
-    .title = "A schema, a database or all that a role owns is dropped",
+    .title = "A schema, a database or everything that a role owns is dropped",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers = "DROP SCHEMA before the deployment; DROP DATABASE and DROP OWNED at any time.",
     .why =
-        "All that stands in it goes with it, for old code and for everybody else. A migration is no place to drop a "
-        "database.",
-    .safe = R"sql(-- post_deploy, one object at a time, so that nothing goes that nobody named
+        "All contained objects are lost, for old code and every other client. A migration should not drop a database.",
+    .safe = R"sql(-- post_deploy, one object at a time, so that nothing is dropped by accident
 DROP TABLE archive.orders_2019;
 DROP SCHEMA archive RESTRICT;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy

@@ -1,13 +1,13 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_drop_table(const Action& action, const Subject& subject, Report& report) {
   if (!drops(action, ObjectKind::kTable)) return;
-  // What became of the name that old code knows, rename-table tells.
+  // rename-table reports the loss of the name that old code uses.
   if (is_named_here(action.object, subject)) return;
   report.add("drops " + describe(action.object) + " while old code still uses it",
              "post_deploy: DROP TABLE " + sql_name(action.object) + ";");
@@ -24,10 +24,11 @@ const Rule kDropTable{
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers =
-        "DROP TABLE in a migration that runs before the deployment, or whose stage is not told. Not DROP TABLE IF "
-        "EXISTS of a name that no migration so far has made (nor the catalogue knows) and that this one creates next.",
-    .why = "Old code still reads and writes the table. What is in it is gone, too.",
-    .safe = R"sql(-- post_deploy, when no old code runs
+        "DROP TABLE in a migration that runs before the deployment, or whose stage is ambiguous. It does not apply to "
+        "DROP TABLE IF EXISTS of a table that no earlier migration or the catalog has, if this migration then creates "
+        "it.",
+    .why = "Old code still reads and writes the table, and its data is lost.",
+    .safe = R"sql(-- post_deploy, once no old code is running
 DROP TABLE orders;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 DROP TABLE orders CASCADE)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,7 +8,7 @@ void check_drop_unique(const Action& action, const Subject& subject, Report& rep
   if (drops(action, ObjectKind::kIndex)) {
     const KnownIndex* index = subject.schema.index(action.object);
     if (index == nullptr || !index->unique) return;
-    report.add("drops unique " + describe(action.object) + ", which ON CONFLICT of old code may need");
+    report.add("drops unique " + describe(action.object) + ", which old code may need for ON CONFLICT");
   }
   if (action.kind != ActionKind::kDropConstraint) return;
   const KnownConstraint* constraint = subject.schema.constraint(action.object, action.part);
@@ -16,22 +16,22 @@ void check_drop_unique(const Action& action, const Subject& subject, Report& rep
                       (constraint->kind == ConstraintKind::kUnique || constraint->kind == ConstraintKind::kPrimaryKey);
   const bool by_name = constraint == nullptr && (action.part.ends_with("_pkey") || action.part.ends_with("_key"));
   if (unique || by_name)
-    report.add("drops uniqueness " + part_of(action, "constraint") + ", which ON CONFLICT of old code may need");
+    report.add("drops the unique " + part_of(action, "constraint") + ", which old code may need for ON CONFLICT");
 }
 
 }  // namespace
 
 const Rule kDropUnique{
     .id = "drop-unique",
-    .title = "Uniqueness that ON CONFLICT may use is dropped",
+    .title = "A unique index or constraint that ON CONFLICT may need is dropped",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .triggers = "A unique index, UNIQUE constraint or primary key is dropped before the deployment.",
     .why =
-        "INSERT ... ON CONFLICT (column) of old code needs it, and fails without it; so does a foreign key that "
-        "references it.",
-    .safe = R"sql(-- post_deploy, when no old code runs
+        "Old code's INSERT ... ON CONFLICT (column) fails without it. A foreign key that references the column needs "
+        "it too.",
+    .safe = R"sql(-- post_deploy, once no old code is running
 DROP INDEX CONCURRENTLY orders_number;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 DROP INDEX orders_number)sql",

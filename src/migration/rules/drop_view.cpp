@@ -1,13 +1,13 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_drop_view(const Action& action, const Subject& subject, Report& report) {
   if (!drops(action, ObjectKind::kView) && !drops(action, ObjectKind::kMaterializedView)) return;
-  if (is_made_again(action.object, subject) || is_named_here(action.object, subject)) return;
+  if (is_recreated_later(action.object, subject) || is_named_here(action.object, subject)) return;
   report.add("drops " + describe(action.object) + " while old code still reads it");
 }
 
@@ -21,11 +21,11 @@ const Rule kDropView{
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers =
-        "DROP VIEW or DROP MATERIALIZED VIEW before the deployment, without creating it anew in the same transaction.",
+        "DROP VIEW or DROP MATERIALIZED VIEW before the deployment, unless the same transaction recreates the view.",
     .why =
-        "Old code still reads it. One that is created anew is a replacement: old code survives it where the new "
-        "one has every column that it reads, which is yours to say (stage-ambiguous).",
-    .safe = R"sql(-- post_deploy, when no old code runs
+        "Old code still reads the view. A recreated view is safe if it has every column that old code reads; "
+        "stage-ambiguous asks you when that cannot be inferred.",
+    .safe = R"sql(-- post_deploy, once no old code is running
 DROP VIEW customer_names;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 DROP VIEW customer_names)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -7,21 +7,21 @@ namespace {
 void check_dropped_data(const Action& action, const Subject&, Report& report) {
   const bool column = action.kind == ActionKind::kDropColumn;
   if (!column && !drops(action, ObjectKind::kTable)) return;
-  report.add("drops " + part_of(action) + " with all it holds");
+  report.add("drops " + part_of(action) + " and all its data");
 }
 
 }  // namespace
 
 const Rule kDroppedData{
     .id = "dropped-data",
-    .title = "What a table or column holds is dropped",
+    .title = "The data of a table or column is dropped",
     .group = HazardGroup::kLosesData,
     .severity = Severity::kNote,
     .when = When::kAfterDeployment,
     .sqlite = true,
-    .triggers = "DROP TABLE or DROP COLUMN after the deployment (before it, drop-table and drop-column say more).",
-    .why = "A down migration brings back the table or the column, and not what it held.",
-    .safe = R"sql(-- where it may be wanted again
+    .triggers = "DROP TABLE or DROP COLUMN after the deployment. Before it, drop-table and drop-column apply instead.",
+    .why = "A down migration restores the table or column, but not its data.",
+    .safe = R"sql(-- keep a copy if the data may be needed again
 CREATE TABLE orders_note_kept AS SELECT id, note FROM orders WHERE note IS NOT NULL;
 ALTER TABLE orders DROP COLUMN note;)sql",
     .fires = {{.sql = "ALTER TABLE orders DROP COLUMN note",

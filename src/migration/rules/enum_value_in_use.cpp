@@ -1,7 +1,7 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -29,11 +29,9 @@ const Rule kEnumValueInUse{
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
-    .triggers = "ALTER TYPE ... ADD VALUE, and the value in a later statement of the same transaction.",
-    .why =
-        "PostgreSQL lets a new value be used only after the transaction that adds it has ended, and refuses the "
-        "statement.",
-    .safe = "Add the value in a migration of its own, before this one.",
+    .triggers = "ALTER TYPE ... ADD VALUE, followed by a use of the value in the same transaction.",
+    .why = "PostgreSQL rejects a new enum value until the transaction that adds it has committed.",
+    .safe = "Add the value in a separate, earlier migration.",
     .fires = {{.sql = R"sql(ALTER TYPE mood ADD VALUE 'fine';
 UPDATE orders SET feeling = 'fine' WHERE id = 1)sql",
                .refused_as = "55P04"}},

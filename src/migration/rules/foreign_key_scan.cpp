@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -16,24 +16,25 @@ void check_foreign_key_scan(const Action& action, const Subject& subject, Report
           : action.part;
   const KnownTable* table = subject.schema.table(action.object);
   if (table != nullptr && table->partitioned && subject.server < 18) {
-    // Which it cannot have NOT VALID; it takes over what its partitions have.
+    // NOT VALID is not allowed here, but the parent reuses its partitions' constraints.
     report.add("adds a foreign key from " + describe(action.object) + " to " + describe(action.other) +
-                   " and checks every row of all partitions while writes to both wait",
+                   " and checks every row of all partitions while blocking writes to both",
                std::string(column ? "add the column without REFERENCES, then\n" : "") +
-                   "-- for each partition, the second in a transaction of its own\nALTER TABLE ... ADD CONSTRAINT " +
+                   "-- for each partition, validating in a separate transaction\nALTER TABLE ... ADD CONSTRAINT " +
                    sql_name(name) + " FOREIGN KEY (" + sql_names(action.columns) + ") REFERENCES " +
                    sql_name(action.other) + " NOT VALID;\nALTER TABLE ... VALIDATE CONSTRAINT " + sql_name(name) +
-                   ";\n-- and then the same on the table without NOT VALID, which takes them over and reads nothing");
+                   ";\n-- then add it to the parent without NOT VALID, which reuses the partitions' constraints "
+                   "without a scan");
     return;
   }
   report.add("adds a foreign key from " + describe(action.object) + " to " + describe(action.other) +
-                 " and checks every row while writes to both wait",
+                 " and checks every row while blocking writes to both",
              constraint && !in_body(subject)
                  ? not_valid_text(action, subject, name)
                  : std::string(column ? "add the column without REFERENCES, then\n" : "") + "ALTER TABLE " +
                        sql_name(action.object) + " ADD CONSTRAINT " + sql_name(name) + " FOREIGN KEY (" +
                        sql_names(action.columns) + ") REFERENCES " + sql_name(action.other) +
-                       " ... NOT VALID;\n-- in a transaction of its own\nALTER TABLE " + sql_name(action.object) +
+                       " ... NOT VALID;\n-- in a separate transaction\nALTER TABLE " + sql_name(action.object) +
                        " VALIDATE CONSTRAINT " + sql_name(name) + ";");
 }
 
@@ -42,17 +43,17 @@ void check_foreign_key_scan(const Action& action, const Subject& subject, Report
 const Rule kForeignKeyScan{
     .id = "foreign-key-scan",
     .aliases = {"adding-foreign-key-constraint"},
-    .title = "A foreign key is checked while both tables are locked",
+    .title = "Adding a foreign key scans the table and blocks writes to both tables",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "ADD FOREIGN KEY without NOT VALID, or ADD COLUMN ... REFERENCES with a default, on a table in use.",
     .why =
-        "It takes a SHARE ROW EXCLUSIVE lock on both tables and reads all rows while it holds them: writes to either "
-        "wait.",
+        "PostgreSQL scans all rows while it holds a SHARE ROW EXCLUSIVE lock on both tables, which blocks writes to "
+        "either.",
     .safe =
         R"sql(ALTER TABLE orders ADD CONSTRAINT orders_customer FOREIGN KEY (customer_id) REFERENCES customers NOT VALID;
--- in a transaction of its own
+-- in a separate transaction
 ALTER TABLE orders VALIDATE CONSTRAINT orders_customer;)sql",
     .claim = Claim{.lock = LockMode::kShareRowExclusive, .other = LockMode::kShareRowExclusive, .scans = true},
     .fires =

@@ -2,20 +2,20 @@
 
 namespace syzygy {
 
-// Told by the linter itself, statement by statement.
+// Reported by the linter itself, for each statement.
 const Rule kHiddenCharacter{
     .id = "hidden-character",
-    .title = "A character that looks like another one, or like none",
+    .title = "An invisible or look-alike character",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .sqlite = true,
     .triggers =
-        "A no-break or zero-width space, a soft hyphen, a byte order mark, a mark of direction in a name or between "
-        "words; outside of quoted names also typographic quotes, dashes and signs. Strings and comments may hold them.",
+        "A no-break or zero-width space, soft hyphen, byte order mark or direction mark in a name or between words; "
+        "also typographic quotes, dashes and signs outside quoted names. Strings and comments may contain them.",
     .why =
-        "They come along with what is copied from a document, and the server takes each for a letter: the name is "
-        "another one, which nobody can tell from the right one and no query finds.",
+        "These characters come from text copied out of documents. The server treats them as letters, so the name looks "
+        "correct but no query finds it.",
     .safe = "ALTER TABLE orders ADD COLUMN channel text DEFAULT 'web';  -- typed, not pasted",
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN channel\u200b text",
                .seen = "SELECT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attname <> "

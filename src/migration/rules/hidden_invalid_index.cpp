@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -9,22 +9,22 @@ void check_hidden_invalid_index(const Action& action, const Subject& subject, Re
       !action.if_exists)
     return;
   if (subject.done.find(ActionKind::kDrop, action.object, "") != nullptr) return;
-  report.add(
-      "builds " + describe(action.object) + " only if there is none, and one that a failed build left INVALID counts",
-      "DROP INDEX CONCURRENTLY IF EXISTS " + sql_name(action.object) + ";  -- before it");
+  report.add("builds " + describe(action.object) +
+                 " only if it does not exist, so an INVALID index from a failed build would be kept",
+             "DROP INDEX CONCURRENTLY IF EXISTS " + sql_name(action.object) + ";  -- run this first");
 }
 
 }  // namespace
 
 const Rule kHiddenInvalidIndex{
     .id = "hidden-invalid-index",
-    .title = "IF NOT EXISTS that hides an INVALID index",
+    .title = "IF NOT EXISTS hides an INVALID index",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kWarning,
     .triggers = "CREATE INDEX CONCURRENTLY IF NOT EXISTS.",
     .why =
-        "A build that failed leaves an INVALID index under the name; the next run finds it, does nothing, and reports "
-        "success, and no query ever uses the index. `syzygy migrate` looks and builds it anew; other tools do not.",
+        "A failed build leaves an INVALID index. The next run finds the name, does nothing and reports success, but no "
+        "query uses the index. `syzygy migrate` detects this and rebuilds it; other tools do not.",
     .safe = R"sql(-- syzygy:no-transaction
 DROP INDEX CONCURRENTLY IF EXISTS orders_total;
 CREATE INDEX CONCURRENTLY orders_total ON orders (total);)sql",

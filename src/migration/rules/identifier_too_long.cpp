@@ -1,7 +1,7 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -9,14 +9,14 @@ namespace {
 
 constexpr std::size_t kNameBytesMax = 63;
 
-// As the server keeps it: whole characters, as many as fit.
+// The name as the server stores it, truncated at a character boundary.
 std::string_view kept(std::string_view name) {
   std::size_t size = std::min(name.size(), kNameBytesMax);
   while (size < name.size() && size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0) == 0x80) --size;
   return name.substr(0, size);
 }
 
-// The name that an action gives to something; what it only mentions, another statement has named.
+// The name that an action assigns. Names that it only references were assigned elsewhere.
 std::string_view given_name(const Action& action) {
   switch (action.kind) {
     case ActionKind::kCreate:
@@ -34,7 +34,7 @@ std::string_view given_name(const Action& action) {
 
 void check_identifier_too_long(const Action& action, const Subject& subject, Report& report) {
   constexpr std::size_t kLongestCharacter = 4;
-  const std::string_view name = given_name(action);  // as the parser keeps it, which is as the server does
+  const std::string_view name = given_name(action);  // already truncated by the parser
   if (name.size() + kLongestCharacter <= kNameBytesMax) return;
   Lexer lexer(subject.dialect, subject.statement().text);
   while (const auto token = lexer.next_visible()) {
@@ -42,7 +42,7 @@ void check_identifier_too_long(const Action& action, const Subject& subject, Rep
     const std::string written = name_of(subject.dialect, *token);
     if (written.size() <= kNameBytesMax || kept(written) != name) continue;
     report.add("the name " + written + " has " + std::to_string(written.size()) +
-               " bytes, and the server keeps 63: " + std::string(name));
+               " bytes, and the server truncates it to 63: " + std::string(name));
     return;
   }
 }
@@ -51,15 +51,15 @@ void check_identifier_too_long(const Action& action, const Subject& subject, Rep
 
 const Rule kIdentifierTooLong{
     .id = "identifier-too-long",
-    .title = "A name that the server cuts short",
+    .title = "A name that the server truncates",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
-    .triggers = "Something is created, added or renamed under a name of more than 63 bytes.",
+    .triggers = "An object is created, added or renamed with a name longer than 63 bytes.",
     .why =
-        "PostgreSQL keeps the first 63 bytes and says so only in a NOTICE. Tools that look the name up in the "
-        "catalogue do not find it, and two names that differ only behind the 63rd byte are one: the second is an "
-        "error, or with IF NOT EXISTS silently not created.",
+        "PostgreSQL keeps the first 63 bytes and reports that only in a NOTICE. Tools that look up the full name in "
+        "the catalog do not find it. Two names that differ only after byte 63 collide: the second fails, or with IF "
+        "NOT EXISTS is silently skipped.",
     .safe = "ALTER TABLE orders ADD COLUMN billing_address_confirmed_at timestamptz;",
     .fires = {{.sql =
                    "ALTER TABLE orders ADD COLUMN customer_billing_address_last_confirmed_by_the_customer_herself_at "

@@ -1,4 +1,4 @@
-// ignore.h - the comment by which an author says that a finding is known, and why it stays. Pure.
+// ignore.h - parses the comment that suppresses a finding and gives the reason. Pure.
 #pragma once
 
 #include <cstddef>
@@ -10,18 +10,18 @@
 
 namespace syzygy {
 
-// -- syzygy:ignore RULE, RULE because REASON: for the statement that follows, or holds it; ignore-file: for the file.
+// -- syzygy:ignore RULE, RULE because REASON applies to the following or enclosing statement; ignore-file to the file.
 struct Ignore {
   std::vector<const Rule*> rules;
   std::vector<bool> used;  // by rule
   std::vector<std::string> unknown;
-  std::string because;  // empty: there is none, and the ignore counts for nothing
+  std::string because;  // if empty, the ignore has no effect
   bool file = false;
   Place place;
   std::size_t length = 0;
 };
 
-// Nullopt: it is another comment.
+// Nullopt for any other comment.
 std::optional<Ignore> read_ignore(const Comment& comment);
 
 }  // namespace syzygy

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -19,7 +19,9 @@ const Rule kJsonColumn{
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
     .triggers = "A column of type json.",
-    .why = "It keeps the text as it came: no index, no equality (so no DISTINCT, no UNION), parsed at every use.",
+    .why =
+        "json stores the raw text: it cannot be indexed, has no equality operator (so no DISTINCT or UNION), and is "
+        "parsed on every use.",
     .safe = "jsonb",
     .fires = {{.sql = "CREATE TABLE parcels (id bigint, body json)"}},
     .silent = {{.sql = "CREATE TABLE parcels (id bigint, body jsonb)"}},

@@ -5,12 +5,13 @@
 #include <tuple>
 #include <utility>
 
+#include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
-#include "base/shown.h"
+#include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
@@ -35,10 +36,10 @@ std::size_t characters(std::string_view text) {
       std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
 }
 
-// The line around `offset`, as far as a finding has it: a file may be one line of megabytes with a thousand findings.
+// The part of the line around `offset` that a finding keeps. A file may be one huge line with a thousand findings.
 struct LinePart {
   std::string_view text;
-  std::size_t before = 0;  // the offset, in bytes of it
+  std::size_t before = 0;  // `offset`, relative to `text`
   bool from_start = true;
 };
 LinePart line_around(std::string_view text, std::size_t offset, std::size_t length) {
@@ -54,9 +55,9 @@ LinePart line_around(std::string_view text, std::size_t offset, std::size_t leng
   return {text.substr(begin, end - begin), offset - begin, from_start};
 }
 
-// What is known when a migration begins: for its stage the directory's schema, the same whatever database there is. The
-// rules ask that one, too, unless there is a database to look at, or the migrations are applied together: then what is
-// new depends on their stages.
+// What is known before a migration. Stages always use the directory's schema, so they do not depend on the database.
+// The rules use a second schema if a database is given or the migrations are applied together, since what is new then
+// depends on their stages.
 struct Knowledge {
   Schema directory;
   std::optional<Schema> database;
@@ -67,7 +68,7 @@ struct Knowledge {
     directory.assume_anything();
     if (database) database->assume_anything();
   }
-  // The statements as what they do.
+  // The effects of the statements.
   std::vector<Meaning> read(Dialect dialect, const std::vector<Statement>& statements, std::string_view own) const {
     std::vector<Meaning> meanings = read_meanings(dialect, statements);
     if (sqlite != nullptr) meanings = sqlite->effect(statements, std::move(meanings));
@@ -76,7 +77,7 @@ struct Knowledge {
   }
 };
 
-// One migration while it is linted.
+// The state for linting one migration.
 class File {
  public:
   File(const Migration& migration, const LintOptions& options, Knowledge& known, LintReport& report,
@@ -100,7 +101,7 @@ class File {
       if (auto finding = refused_file(*script.cannot_run, options_)) report_.findings.push_back(std::move(*finding));
       return;
     }
-    if (migration_.repeatable) known_.directory.assume_anything();  // what it made when it had another text
+    if (migration_.repeatable) known_.directory.assume_anything();  // an earlier version may have created anything
     statements_ = std::move(*split);
     meanings_ = known_.read(options_.dialect, statements_, migration_.schema);
     report_.statements += statements_.size();
@@ -126,7 +127,7 @@ class File {
                     .assume_required = options_.assume_required};
     std::size_t begun = 0;  // statements
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
-                                const JudgedAction& said) {
+                                const ClassifiedAction& said) {
       for (; begun <= index; ++begun) {
         if (begun > 0) note_enum_values(meanings_[begun - 1], subject);
         done.note(meanings_[begun]);
@@ -136,10 +137,10 @@ class File {
       look(action, outer, said, subject);
       if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) done.end_transaction();
     };
-    const auto judge_with = [&](const Witness& seen) {
-      return judge(meanings_, as_written, options_.stages.new_constraint, known_.directory, seen);
+    const auto classify_with = [&](const Witness& seen) {
+      return classify(meanings_, as_written, options_.stages.new_constraint, known_.directory, seen);
     };
-    judged_ = judge_with(known_.database ? Witness() : witness);
+    classified_ = classify_with(known_.database ? Witness() : witness);
     const std::optional<Stage> stage = decide();
     report_.stages.push_back(stage);
     if (known_.database) {
@@ -150,7 +151,7 @@ class File {
     tell_what_holds(stage);
     tell_hidden_characters();
     tell_unused_ignores();
-    // In the order of the source: a statement's findings were found rule by rule.
+    // Sort by location: a statement's findings were collected rule by rule.
     const auto earlier = [](const Finding& a, const Finding& b) {
       return a.place != b.place ? a.place < b.place : a.rule->id < b.rule->id;
     };
@@ -159,13 +160,13 @@ class File {
   }
 
  private:
-  // The statements happen to the rules' own schema; what they are judged by is told by the directory's.
+  // Applies the statements to the rules' own schema. Their classification comes from the directory's schema.
   void happen(Schema& schema, const Witness& witness) const {
     for (std::size_t i = 0; i < meanings_.size(); ++i) {
       for (const Action* action : in_order(meanings_[i])) {
         const auto* body = action->kind == ActionKind::kOpaque ? schema.body_of(action->object) : nullptr;
         if (body == nullptr) {
-          witness(*action, *action, i, judged(*action, i));
+          witness(*action, *action, i, classified(*action, i));
           schema.apply(*action);
           continue;
         }
@@ -181,15 +182,15 @@ class File {
     for (std::size_t i = 0; i < statements_.size(); ++i) {
       const auto hidden = hidden_character(options_.dialect, statements_[i].text);
       if (!hidden) continue;
-      Finding finding = make(kHiddenCharacter, "has " + hidden->name + " where SQL has names and operators",
-                             "Write " + hidden->instead + " there.");
+      Finding finding = make(kHiddenCharacter, "has " + hidden->name + " outside a string or comment",
+                             "Replace it with " + hidden->instead + ".");
       set_place(finding, i, hidden->offset);
       finding.length = hidden->size;
       keep(std::move(finding), &ignores_[i]);
     }
   }
 
-  // Outside of a transaction of ours: marked so, or with whole transactions of its own.
+  // Whether the file runs outside our transaction, because it is marked so or has its own transactions.
   [[nodiscard]] bool runs_as_written() const {
     const Script& script = migration_.up;
     const bool begins = std::ranges::any_of(
@@ -209,26 +210,24 @@ class File {
   }
 
   void unreadable(const Error& error) {
-    const auto line = error.metadata.find("line");
-    const std::size_t number = line != error.metadata.end() ? std::stoul(line->second) : migration_.up.first_line;
-    // "path:line:column: what" - the place is shown anyway.
-    std::string message = error.message;
-    std::size_t column = 1;
-    if (const std::string prefix = migration_.up.path + ":" + std::to_string(number) + ":";
-        message.starts_with(prefix)) {
-      const auto end = message.find(": ", prefix.size());
-      column = std::stoul(message.substr(prefix.size(), end - prefix.size()));
-      message.erase(0, end + 2);
-    }
+    const auto number = [&](const std::string& key, std::size_t otherwise) -> std::size_t {
+      const auto found = error.metadata.find(key);
+      return found != error.metadata.end() ? std::stoul(found->second) : otherwise;
+    };
+    const Place place{number("line", migration_.up.first_line), number("column", 1)};
+    // The finding shows the location, so remove it from the message.
+    std::string_view message = error.message;
+    const std::string location = at(migration_.up.path, place) + ": ";
+    if (message.starts_with(location)) message.remove_prefix(location.size());
     Finding finding = make(kUnreadable, message, {});
-    finding.place = {number, column};
-    finding.line = line_numbered(number);
+    finding.place = place;
+    finding.line = line_numbered(place.line);
     finding.length = 1;
     keep(std::move(finding));
     std::ranges::move(findings_, std::back_inserter(report_.findings));
   }
 
-  // By the number that a Place has. Mostly they are asked for one after the other.
+  // The line with that Place::line. Optimised for ascending calls.
   [[nodiscard]] std::string_view line_numbered(std::size_t number) {
     const std::string_view text = migration_.up.text;
     if (number < line_number_) std::tie(line_number_, line_offset_) = std::pair(migration_.up.first_line, 0);
@@ -252,13 +251,13 @@ class File {
     auto ignore = read_ignore(comment);
     if (!ignore) return;
     for (const std::string& name : ignore->unknown) {
-      tell(kBadIgnore, *ignore, "ignores \"" + printable(name) + "\", which is no rule");
+      tell(kBadIgnore, *ignore, "ignores \"" + printable(name) + "\", which is not a known rule");
     }
     if (ignore->because.empty()) {
-      return tell(kBadIgnore, *ignore, "ignores without a reason, and is not heeded: write because and why");
+      return tell(kBadIgnore, *ignore, "this ignore has no effect without a reason; append: because REASON");
     }
     if (ignore->rules.empty() && ignore->unknown.empty()) {
-      return tell(kBadIgnore, *ignore, "ignores, and does not say which rule");
+      return tell(kBadIgnore, *ignore, "this ignore does not name a rule");
     }
     (ignore->file ? file_ignores_ : of_statement).push_back(std::move(*ignore));
   }
@@ -268,7 +267,7 @@ class File {
     for (std::size_t i = 0; i < statements_.size(); ++i) {
       for (const Comment& comment : statements_[i].comments) read_ignore_in(comment, ignores_[i]);
     }
-    // Behind the last statement one holds for none, unless for the file.
+    // After the last statement, only ignore-file has an effect.
     const std::string_view text = migration_.up.text;
     const std::size_t end = statements_.empty() ? 0 : statements_.back().offset + statements_.back().text.size();
     if (text.find("syzygy:ignore", end) == std::string_view::npos) return;
@@ -282,8 +281,8 @@ class File {
     }
   }
 
-  // An ignore that nothing needed any more hides the next finding at its place. With a catalogue, rules are quiet for
-  // reasons that another database does not share.
+  // An unused ignore would hide the next finding at its location. Skipped with a catalog, which can suppress findings
+  // that another database would have.
   void tell_unused_ignores() {
     if (options_.catalogue != nullptr) return;
     const auto tell_of = [&](const std::vector<Ignore>& ignores) {
@@ -301,12 +300,13 @@ class File {
   }
 
   std::optional<Stage> decide() {
-    StageDecision decision = decide_stage(migration_, migration_.up, statements_, meanings_, judged_, options_.stages);
+    StageDecision decision =
+        decide_stage(migration_, migration_.up, statements_, meanings_, classified_, options_.stages);
     const bool old = decision.source == StageSource::kBeforeStages;
-    if (old) {  // what it would be, and no question where that cannot be told
+    if (old) {  // infer the stage anyway, but do not report an ambiguity
       StageRules rules = options_.stages;
       rules.after.clear();
-      decision = decide_stage(migration_, migration_.up, statements_, meanings_, judged_, rules);
+      decision = decide_stage(migration_, migration_.up, statements_, meanings_, classified_, rules);
     }
     if (!decision.question) {
       if (decision.source == StageSource::kNoStatements) return Stage::kPreDeploy;
@@ -318,16 +318,16 @@ class File {
     if (old || options_.one_phase) return std::nullopt;
     const auto& metadata = decision.question->metadata;
     const bool one_side = !metadata.contains("pre_deploy") || !metadata.contains("post_deploy");
-    Finding finding =
-        make(kStageAmbiguous, decision.question->message,
-             one_side ? "-- syzygy:stage pre_deploy\n-- or, where only new code needs it, post_deploy" : "");
+    Finding finding = make(kStageAmbiguous, decision.question->message,
+                           one_side ? "-- syzygy:stage pre_deploy\n-- or, if only new code needs it, post_deploy" : "");
     for (const char* side : {"ambiguous", "post_deploy", "pre_deploy"}) {
       const auto found = metadata.find(side);
       if (found == metadata.end()) continue;
       for (std::size_t i = 0; i < statements_.size(); ++i) {
         const Place at_fault = place_in(statements_[i], meanings_[i].stopped_at);
         if (at(migration_.up.path, at_fault) != found->second) continue;
-        if (meanings_[i].actions.front().kind == ActionKind::kUnknown) return std::nullopt;  // not-understood says it
+        if (meanings_[i].actions.front().kind == ActionKind::kUnknown)
+          return std::nullopt;  // reported by not-understood
         set_place(finding, i, 0);
         keep(std::move(finding), &ignores_[i]);
         return std::nullopt;
@@ -337,45 +337,46 @@ class File {
     return std::nullopt;
   }
 
-  // What was said of it when its stage was decided.
-  [[nodiscard]] const JudgedAction& judged(const Action& action, std::size_t index) const {
-    return judged_[index].actions[static_cast<std::size_t>(&action - meanings_[index].actions.data())];
+  // The action's classification from the stage decision.
+  [[nodiscard]] const ClassifiedAction& classified(const Action& action, std::size_t index) const {
+    return classified_[index].actions[static_cast<std::size_t>(&action - meanings_[index].actions.data())];
   }
 
-  // A helper that is gone with the migration; or DROP ... IF EXISTS before the CREATE of what nothing has made.
-  [[nodiscard]] bool drops_nothing_of_old_code(const Action& action, const JudgedAction& said) const {
+  // A helper that the migration creates and drops, or DROP ... IF EXISTS before the first CREATE of an object.
+  [[nodiscard]] bool drops_nothing_of_old_code(const Action& action, const ClassifiedAction& said) const {
     if (action.kind != ActionKind::kDrop) return false;
     if (said.use == Use::kTemporary) return true;
-    return action.if_exists && said.made_anew && !schema_.may_exist(action.object);
+    return action.if_exists && said.recreated && !schema_.may_exist(action.object);
   }
 
   [[nodiscard]] bool is_new(const Action& action, const ObjectName& object) const {
     const bool writes = action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
-    if (writes && schema_.kind_of(object) == ObjectKind::kView) return false;  // the rows are a table's
+    if (writes && schema_.kind_of(object) == ObjectKind::kView) return false;  // the rows belong to a table
     return schema_.is_new(object) && !(takes_away(action) && schema_.use_of(object) == Use::kPerhapsNew);
   }
 
-  // IF NOT EXISTS of what is there: it takes its lock, and reads no row.
+  // IF NOT EXISTS on an existing object takes its lock but reads no rows.
   [[nodiscard]] bool finds_it_there(const Action& action) const {
     if (!action.if_exists) return false;
     if (action.kind == ActionKind::kAddColumn) return schema_.column(action.object, action.part) != nullptr;
     return action.kind == ActionKind::kCreate && schema_.index(action.object) != nullptr;
   }
 
-  // `action` is what happens, `outer` the action of the statement that makes it happen. Which findings hold is known
-  // with the stage.
-  void look(const Action& action, const Action& outer, const JudgedAction& said, Subject& subject) {
+  // Runs the rules on `action`. `outer` is the statement's action that causes it, such as a call. Findings are filtered
+  // later, once the stage is known.
+  void look(const Action& action, const Action& outer, const ClassifiedAction& said, Subject& subject) {
     const ObjectName table = table_of(action, schema_);
     const bool in_body = &action != &outer;
-    // What stands on a table is as much in use as the table, however new its own name is.
+    // An object on a table is in use if the table is, even if the object itself is new.
     const bool stands_on = (action.kind == ActionKind::kCreate && !action.on.name.empty()) ||
                            (action.object.kind == ObjectKind::kIndex && table != action.object);
     const bool is_new =
         this->is_new(action, table) ||
         (table != action.object && (!stands_on || schema_.is_new(table)) && this->is_new(action, action.object)) ||
         drops_nothing_of_old_code(action, said);
-    const bool survives = said.judgement.verdict == Verdict::kPreDeploy || said.judgement.verdict == Verdict::kNeutral;
-    const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // else no size is known
+    const bool survives =
+        said.classification.verdict == Verdict::kPreDeploy || said.classification.verdict == Verdict::kNeutral;
+    const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // sizes come from the catalog
     const bool idle = finds_it_there(action);
     subject.in_body = in_body;
     const auto take = [&](const Rule& rule, const Action& of) {
@@ -384,7 +385,7 @@ class File {
     };
     for (const Rule* rule : rules_) {
       if (rule->group == HazardGroup::kBreaksOldCode && survives) continue;
-      if (rule->group == HazardGroup::kBreaksNewCode && said.given_back) continue;
+      if (rule->group == HazardGroup::kBreaksNewCode && said.restored) continue;
       if (rule->tables != Tables::kAny && is_new) continue;
       if (rule->tables == Tables::kFilled && small) continue;
       if (idle && rule->claim && (rule->claim->scans || rule->claim->rewrites)) continue;
@@ -396,14 +397,15 @@ class File {
         take(*rule, in_body ? outer : part);
       }
     }
-    if (action.kind == ActionKind::kSession && action.note == "lock_timeout") {
+    if (action.kind == ActionKind::kSession && action.setting == "lock_timeout") {
       subject.lock_timeout = action.new_name != "0" && !action.new_name.empty();
     }
-    if (action.kind == ActionKind::kSession && action.note == "timezone") {
+    if (action.kind == ActionKind::kSession && action.setting == "timezone") {
       subject.utc = is_utc(action.new_name);
       if (action.part != kSetLocal) stays_utc_ = subject.utc;
     }
-    if (action.kind == ActionKind::kSession && (action.note == "row_security" || action.note == kResetsAll)) {
+    if (action.kind == ActionKind::kSession &&
+        (action.setting == "row_security" || action.detail == ActionDetail::kResetAll)) {
       subject.row_security_off = action.new_name == "off" || action.new_name == "false" || action.new_name == "0";
       if (action.part != kSetLocal) row_security_stays_off_ = subject.row_security_off;
     }
@@ -432,7 +434,7 @@ class File {
     subject.held_on = table;
   }
 
-  // A foreign key locks what it refers to as well, and a new partition its table, however new they are themselves.
+  // A foreign key also locks the referenced table, and a new partition its parent, even if the object itself is new.
   void hold_others(const Action& action, Subject& subject) const {
     const ObjectName& other = action.other;
     const bool creates = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kTable;
@@ -441,7 +443,7 @@ class File {
     if (other.name.empty() || (!creates && !refers) || same_object(other, action.object) || schema_.is_new(other))
       return;
     if (refers) hold(LockMode::kShareRowExclusive, other, subject);
-    if (action.note == "PARTITION OF") hold(LockMode::kAccessExclusive, other, subject);
+    if (action.detail == ActionDetail::kPartitionOf) hold(LockMode::kAccessExclusive, other, subject);
   }
 
   void tell_what_holds(std::optional<Stage> stage) {
@@ -453,11 +455,11 @@ class File {
   }
 
   void take(const Rule& rule, Report::Entry& entry, const Action& action, std::size_t index) {
-    if (action.note == kRebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
+    if (action.detail == ActionDetail::kRebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
       entry.safe =
           action.kind == ActionKind::kAddColumn
               ? "Give the column a DEFAULT in the new table; a later rebuild, in a post_deploy migration, drops it."
-              : "Rebuild the table in a migration of its own, when no old code runs: -- syzygy:stage post_deploy";
+              : "Rebuild the table in a separate migration, once no old code is running: -- syzygy:stage post_deploy";
     }
     Finding finding = make(rule, entry.message, entry.safe);
     const std::size_t offset =
@@ -466,8 +468,8 @@ class File {
     keep(std::move(finding), &ignores_[index]);
   }
 
-  // An ALTER TABLE may have ten thousand commands, and a finding at each: they are looked for in one pass, and counted
-  // in one.
+  // An ALTER TABLE may have 10,000 subcommands with a finding each, so their offsets and places are computed in one
+  // pass.
   struct Passed {
     Passed(Dialect dialect, const Statement& one, std::size_t its_index)
         : index(its_index), clauses(dialect, one.text), places(one.text, one.place) {}
@@ -528,24 +530,25 @@ class File {
     findings_.push_back(std::move(finding));
   }
 
-  // The same statement twice in one migration gives two. An ambiguity's message tells lines, which move.
+  // Repeats of a statement get distinct fingerprints. The message of stage-ambiguous is omitted: it contains line
+  // numbers.
   std::string fingerprint_of(const Finding& finding) {
     const bool moves = finding.rule == &kStageAmbiguous;
     const std::string text = std::string(finding.rule->id) + '\n' + migration_.id.value + '\n' + finding.fingerprint +
-                             '\n' + (moves ? "" : finding.message);
+                             '\n' + (moves ? "" : released_wording(*finding.rule, finding.message));
     return sha256_hex(text + '\n' + std::to_string(repeats_[text]++)).substr(0, 16);
   }
 
   const Migration& migration_;
   const LintOptions& options_;
   Knowledge& known_;
-  const Schema& schema_;  // the rules'
+  const Schema& schema_;  // the one that the rules see
   LintReport& report_;
   const std::vector<const Rule*>& rules_;
   const std::map<const Rule*, Severity>& severities_;
   std::vector<Statement> statements_;
   std::vector<Meaning> meanings_;
-  std::vector<JudgedStatement> judged_;
+  std::vector<ClassifiedStatement> classified_;
   std::vector<std::vector<Ignore>> ignores_;  // by statement
   std::vector<Ignore> file_ignores_;
   std::vector<Finding> findings_;
@@ -560,12 +563,12 @@ class File {
     std::size_t statement;
   };
   std::vector<Told> told_;
-  std::size_t line_number_ = migration_.up.first_line;  // the last that line_numbered() gave
+  std::size_t line_number_ = migration_.up.first_line;  // the last result of line_numbered()
   std::size_t line_offset_ = 0;
   std::optional<Passed> passed_;  // the statement with the last finding
 };
 
-// One that is only known to come before.
+// Applies an unselected migration to the known schema.
 void replay(const Migration& migration, const LintOptions& options, Knowledge& known) {
   const auto statements = statements_of(options.dialect, migration.up);
   known.directory.begin_migration();
@@ -573,7 +576,7 @@ void replay(const Migration& migration, const LintOptions& options, Knowledge& k
   if (!statements) return known.assume_anything();
   for (const Meaning& meaning : known.read(options.dialect, *statements, migration.schema)) {
     known.directory.apply(meaning);
-    if (known.database && options.catalogue == nullptr) known.database->apply(meaning);  // which has them already
+    if (known.database && options.catalogue == nullptr) known.database->apply(meaning);  // the catalog has them already
   }
 }
 
@@ -587,7 +590,7 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
   Finding finding;
   finding.rule = &kUnreadable;
   finding.file = value_of("path");
-  // What is no SQL is another program's to run: nothing here is wrong, only unseen.
+  // Another program runs a non-SQL migration. It is not wrong, only unchecked.
   finding.severity = finding.file.ends_with(".sql") ? kUnreadable.severity : Severity::kNote;
   if (const auto given = options.severities.find(std::string(kUnreadable.id)); given != options.severities.end()) {
     finding.severity = std::min(finding.severity, given->second);
@@ -601,7 +604,8 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
   }
   finding.message = shown(finding.message);
   finding.safe = kUnreadable.safe;
-  finding.fingerprint = sha256_hex(std::string(kUnreadable.id) + '\n' + error.message).substr(0, 16);
+  finding.fingerprint =
+      sha256_hex(std::string(kUnreadable.id) + '\n' + released_wording(kUnreadable, error.message)).substr(0, 16);
   return finding;
 }
 
@@ -609,7 +613,7 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
                 const LintOptions& options) {
   LintReport report;
   std::map<const Rule*, Severity> severities;
-  std::vector<const Rule*> rules;  // those that check actions, and are on
+  std::vector<const Rule*> rules;  // enabled rules that check actions
   for (const Rule* rule : all_rules()) {
     if (options.dialect == Dialect::kSqlite && !rule->sqlite) continue;
     Severity severity = rule->group == HazardGroup::kQuality && !options.quality ? Severity::kOff : rule->severity;
@@ -645,10 +649,10 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   }
   if (options.dialect == Dialect::kPostgres && options.catalogue == nullptr) {
     if (!options.server_known) {
-      report.assumptions.push_back("PostgreSQL " + std::to_string(options.server) + " (--server-version says which)");
+      report.assumptions.push_back("PostgreSQL " + std::to_string(options.server) + " (set it with --server-version)");
     }
     report.assumptions.emplace_back(
-        "every table that a migration did not just create is large and in use (--database looks)");
+        "every table that a migration did not just create is large and in use (check with --database)");
   }
   known.sqlite = nullptr;
   return report;

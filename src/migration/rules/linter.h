@@ -1,8 +1,8 @@
-// linter.h - from a directory to findings. Pure: no files, no database, no clock.
+// linter.h - computes the findings for a directory. Pure: no files, database or clock.
 //
-// Each migration is read once: split, parsed, its stage decided, every rule asked about every action, against the
-// schema as the migrations before it have left it (or as the catalogue says it is). What cannot be read or has no
-// single stage is a finding as well, never an error. 10,000 files of 20 statements take about three seconds.
+// Each migration is parsed once and given a stage. Every rule then checks every action against the schema left by the
+// earlier migrations, or against the catalog. An unreadable or ambiguous migration is a finding, never an error. 10,000
+// files of 20 statements take about three seconds.
 #pragma once
 
 #include <cstddef>
@@ -23,13 +23,13 @@ struct LintOptions {
   Dialect dialect = Dialect::kPostgres;
   StageRules stages;
   int server = 15;               // PostgreSQL's major version
-  bool server_known = false;     // by a connection or a flag; else it is an assumption to be said
-  bool one_plan = false;         // the selected ones are applied together: what one creates is new to the next
-  bool one_phase = false;        // judge as if everything ran before the deployment
-  bool assume_required = false;  // a column that nothing is known of counts as NOT NULL without a default, as in split
-  bool quality = false;          // the quality group, too
-  bool unseen = false;           // the directory has migrations that are not among those given: some are no SQL
-  bool fingerprints = true;      // false: nobody looks at them
+  bool server_known = false;     // from a connection or a flag; otherwise reported as an assumption
+  bool one_plan = false;         // the selected migrations run together, so one's objects are new to the next
+  bool one_phase = false;        // assume that everything runs before the deployment
+  bool assume_required = false;  // an unknown column counts as NOT NULL without a default, as in split
+  bool quality = false;          // enable the quality group
+  bool unseen = false;           // the directory has other migrations that could not be read
+  bool fingerprints = true;      // false skips computing them
   std::map<std::string, Severity> severities;  // by rule id
   const Schema* catalogue = nullptr;           // the database, before the first selected migration
 };
@@ -41,31 +41,30 @@ struct Finding {
   std::string file;
   Place place;
   std::size_t length = 0;       // bytes of the source that the caret underlines, on that line
-  std::string line;             // that line of the source; of a long one what stands around the place
-  std::size_t line_column = 1;  // at which it begins
+  std::string line;             // the source line; if long, the part around the place
+  std::size_t line_column = 1;  // the column at which `line` begins
   std::string message;
   std::string safe;
-  std::string fingerprint;                     // the same until rule, file or statement change; for baselines
+  std::string fingerprint;                     // for baselines; see fingerprint.h
   std::optional<std::string> ignored_because;  // suppressed in the file, with this reason
 };
 
 struct LintReport {
   std::vector<Finding> findings;             // in the order of the directory, then of the file; ignored ones included
-  std::vector<std::string> assumptions;      // what was assumed for want of a connection: one sentence each
+  std::vector<std::string> assumptions;      // made without a connection; one sentence each
   std::size_t migrations = 0;                // that were linted
-  std::vector<std::optional<Stage>> stages;  // of those, as `plan` has them; nullopt: it would ask
+  std::vector<std::optional<Stage>> stages;  // of those, as in `plan`; nullopt if ambiguous
   std::size_t statements = 0;
-  std::size_t inferred_post_deploy = 0;  // migrations that are post_deploy because their statements are
-  std::shared_ptr<void> knowledge;       // the schema of a large directory takes long to take down: whose process ends
-                                         // with the report may leave that to the kernel
+  std::size_t inferred_post_deploy = 0;  // migrations whose inferred stage is post_deploy
+  std::shared_ptr<void> knowledge;       // slow to free; a process that is about to exit may leak the report
 };
 
-// `selected[i]`: migrations[i] is to be linted; the others are only what came before. REQUIRES: as many as migrations,
-// in read_directory()'s order.
+// Lints migrations[i] if selected[i]; the others only contribute to the schema. REQUIRES: equal sizes, and
+// read_directory()'s order.
 LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool>& selected,
                 const LintOptions& options);
 
-// A file that is no migration (read_directory() refused it), as a finding; nullopt: the rule is off.
+// The finding for a file that read_directory() rejected; nullopt if the rule is off.
 std::optional<Finding> refused_file(const Error& error, const LintOptions& options);
 
 // The lock that an action takes on its table; kNone where it has no table in use.

@@ -1,14 +1,14 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_lock_table(const Action& action, const Subject&, Report& report) {
   static const std::vector<std::string_view> kModes = {"SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"};
-  if (action.kind != ActionKind::kSession || action.note != "LOCK") return;
+  if (action.kind != ActionKind::kSession || action.detail != ActionDetail::kLock) return;
   if (std::ranges::find(kModes, action.new_name) == kModes.end()) return;
   report.add("locks " + describe(action.object) + " in " + action.new_name + " mode until the transaction ends");
 }
@@ -17,11 +17,11 @@ void check_lock_table(const Action& action, const Subject&, Report& report) {
 
 const Rule kLockTable{
     .id = "lock-table",
-    .title = "A table is locked by hand",
+    .title = "A table is locked explicitly",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kWarning,
     .triggers = "LOCK TABLE in SHARE mode or a stronger one.",
-    .why = "Writes wait (in ACCESS EXCLUSIVE mode everything does) until the transaction ends.",
+    .why = "The lock blocks writes (in ACCESS EXCLUSIVE mode also reads) until the transaction ends.",
     .safe = "Let the statements take the locks they need, and keep the transaction short.",
     .claim = Claim{.lock = LockMode::kAccessExclusive},
     .fires = {{.sql = "LOCK TABLE orders"}},

@@ -52,18 +52,19 @@ LockMode lock_of(const Action& action, int server) {
     case ActionKind::kReindex:
       return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
     case ActionKind::kMaintenance:
-      return action.note.empty() || action.concurrently ? LockMode::kNone : LockMode::kAccessExclusive;
+      return action.detail == ActionDetail::kNone || action.concurrently ? LockMode::kNone : LockMode::kAccessExclusive;
     case ActionKind::kAlterOther:
-      return table && (action.note == "SET TABLESPACE" || action.note == "SET LOGGED" ||
-                       action.note == "SET UNLOGGED" || action.note == "SET ACCESS METHOD" ||
-                       action.note == "REPLICA IDENTITY" || action.note == "OWNER" || action.note == "SET STORAGE" ||
-                       action.note == "SET COMPRESSION" || action.note == "ALTER CONSTRAINT")
+      return table && (action.detail == ActionDetail::kSetTablespace || action.detail == ActionDetail::kSetLogged ||
+                       action.detail == ActionDetail::kSetUnlogged || action.detail == ActionDetail::kSetAccessMethod ||
+                       action.detail == ActionDetail::kReplicaIdentity || action.detail == ActionDetail::kChangeOwner ||
+                       action.detail == ActionDetail::kSetStorage || action.detail == ActionDetail::kSetCompression ||
+                       action.detail == ActionDetail::kAlterConstraint)
                  ? LockMode::kAccessExclusive
                  : LockMode::kNone;
     case ActionKind::kSession:
       for (const LockMode mode :
            {LockMode::kShare, LockMode::kShareRowExclusive, LockMode::kExclusive, LockMode::kAccessExclusive}) {
-        if (action.note == "LOCK" && action.new_name == to_string(mode)) return mode;
+        if (action.detail == ActionDetail::kLock && action.new_name == to_string(mode)) return mode;
       }
       return LockMode::kNone;
     default:

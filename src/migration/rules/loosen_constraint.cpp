@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -7,7 +7,7 @@ namespace {
 void check_loosen_constraint(const Action& action, const Subject& subject, Report& report) {
   if (action.object.kind != ObjectKind::kTable) return;
   if (action.kind == ActionKind::kDropNotNull) {
-    report.add("drops NOT NULL from " + part_of(action) + ": readers may meet a NULL");
+    report.add("drops NOT NULL from " + part_of(action) + ": readers may now see NULL");
     return;
   }
   if (action.kind != ActionKind::kDropConstraint) return;
@@ -16,8 +16,8 @@ void check_loosen_constraint(const Action& action, const Subject& subject, Repor
       (constraint->kind != ConstraintKind::kCheck && constraint->kind != ConstraintKind::kForeignKey))
     return;
   const KnownColumn* column = subject.schema.column(action.object, constraint->only_not_null);
-  if (column != nullptr && column->not_null) return;  // the bridge to SET NOT NULL, which has done its work
-  report.add("drops " + part_of(action, "constraint") + ": readers may meet what it kept out");
+  if (column != nullptr && column->not_null) return;  // a helper CHECK for SET NOT NULL, no longer needed
+  report.add("drops " + part_of(action, "constraint") + ": readers may now see values that it rejected");
 }
 
 }  // namespace
@@ -25,15 +25,14 @@ void check_loosen_constraint(const Action& action, const Subject& subject, Repor
 const Rule kLoosenConstraint{
     .id = "loosen-constraint",
     .aliases = {"ban-drop-not-null"},
-    .title = "What readers may rely on is loosened",
+    .title = "A constraint that readers may rely on is removed",
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kNote,
     .triggers = "DROP NOT NULL, or DROP CONSTRAINT of a CHECK or foreign key, on a table in use.",
     .why =
-        "Code that reads may rely on it: a NULL or a missing parent that can now appear is a case that it never met. "
-        "It is the first half of many a safe change, so this is only a note.",
-    .safe =
-        "Make sure that whatever reads the column, old and new code alike, survives what can be written from now on.",
+        "Code may not handle a NULL or a missing parent row that can now appear. This is the first step of many safe "
+        "changes, so it is only a note.",
+    .safe = "Make sure that both old and new code handle the values that can now be written.",
     .fires = {{.sql = "ALTER TABLE orders ALTER COLUMN number DROP NOT NULL",
                .seen = "INSERT INTO orders (id) VALUES (1001)"},
               {.sql = "ALTER TABLE orders DROP CONSTRAINT orders_total_check",

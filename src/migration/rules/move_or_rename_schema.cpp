@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,8 +8,8 @@ namespace {
 void check_move_or_rename_schema(const Action& action, const Subject& subject, Report& report) {
   if (action.kind == ActionKind::kSetSchema) {
     if (action.object.kind == ObjectKind::kExtension) return;
-    // A view in its place.
-    if (is_made_again({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
+    // A view replaces it.
+    if (is_recreated_later({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
     report.add("moves " + describe(action.object) + " to schema " + action.new_name +
                ", where old code does not look for it");
   }
@@ -25,7 +25,9 @@ const Rule kMoveOrRenameSchema{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers = "ALTER ... SET SCHEMA, ALTER SCHEMA ... RENAME TO.",
-    .why = "Code that qualifies its names, or finds them by its search_path, knows only one of the places.",
+    .why =
+        "Code finds the object by a qualified name or through its search_path, so it knows only one of the two "
+        "locations.",
     .safe = R"sql(ALTER TABLE orders SET SCHEMA archive;
 CREATE VIEW orders AS SELECT * FROM archive.orders;  -- in the same transaction)sql",
     .fires = {{.sql = "ALTER TABLE orders SET SCHEMA archive", .breaks = "SELECT id FROM orders"},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/schema/types.h"
 
 namespace syzygy {
@@ -12,12 +12,12 @@ void check_narrow_type(const Action& action, const Subject& subject, Report& rep
     const TypeChange to_any = type_change(subject.schema, "", action.type);
     if (to_any.narrows)
       report.add("changes the type of " + part_of(action) + " to " + action.type +
-                 ", which may hold less than what old code writes");
+                 ", which may not hold every value that old code writes");
     return;
   }
   if (!type_change(subject.schema, column->type, action.type).narrows) return;
   report.add("changes the type of " + part_of(action) + " from " + column->type + " to " + action.type +
-             ", which does not hold all that old code writes");
+             ", which cannot hold every value that old code writes");
 }
 
 }  // namespace
@@ -25,15 +25,15 @@ void check_narrow_type(const Action& action, const Subject& subject, Report& rep
 const Rule kNarrowType{
     .id = "narrow-type",
     .aliases = {"ALTER_COLUMN"},
-    .title = "A type that holds less than what old code writes",
+    .title = "A type is narrowed while old code writes wider values",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers =
         "ALTER COLUMN ... TYPE to a type that does not hold every value of the old one: shorter varchar, smaller "
         "integer, fewer digits, text to anything, or any USING.",
     .why =
-        "Values that do not fit make the statement fail, or are cut by USING; old code goes on writing such values, "
-        "which then fail.",
+        "Existing values that do not fit make the statement fail, or are truncated by USING. Old code keeps writing "
+        "such values, and those writes fail.",
     .safe = R"sql(-- pre_deploy: a new column of the new type, filled by a trigger and a backfill in batches
 ALTER TABLE orders ADD COLUMN state_short varchar(5);
 -- post_deploy, in a later release: swap, and drop the old one)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -11,23 +11,23 @@ void check_new_foreign_key(const Action& action, const Subject& subject, Report&
     return;  // old code does not know the column
   }
   report.add("adds a foreign key" + (action.part.empty() ? "" : " " + action.part) + " to " + describe(action.object) +
-             ", which old code may not keep");
+             ", which old code may violate");
 }
 
 }  // namespace
 
 const Rule kNewForeignKey{
     .id = "new-foreign-key",
-    .title = "A new foreign key that old code does not keep",
+    .title = "A new foreign key that old code may violate",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers = "ADD CONSTRAINT of a foreign key on a table in use, before the deployment, whether NOT VALID or not.",
-    .why = "NOT VALID spares only the rows that are there: every row that old code writes from now on is checked.",
-    .safe = R"sql(-- post_deploy: new code is known to keep it
+    .why = "NOT VALID skips only the existing rows. Every row that old code writes afterwards is checked.",
+    .safe = R"sql(-- post_deploy: once all running code satisfies it
 ALTER TABLE orders ADD CONSTRAINT orders_customer FOREIGN KEY (customer_id) REFERENCES customers NOT VALID;
--- and in a transaction of its own
+-- and in a separate transaction
 ALTER TABLE orders VALIDATE CONSTRAINT ...;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 ALTER TABLE orders ADD CONSTRAINT orders_customer FOREIGN KEY (customer_id) REFERENCES customers NOT VALID)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -15,7 +15,7 @@ void check_new_unique(const Action& action, const Subject& subject, Report& repo
     if (subject.done.find(ActionKind::kAddColumn, table, column) != nullptr)
       return;  // old code does not know the column
   }
-  report.add("makes " + sql_names(action.columns) + " of " + describe(table) + " unique, which old code may not keep");
+  report.add("makes " + sql_names(action.columns) + " of " + describe(table) + " unique, which old code may violate");
 }
 
 }  // namespace
@@ -23,18 +23,16 @@ void check_new_unique(const Action& action, const Subject& subject, Report& repo
 const Rule kNewUnique{
     .id = "new-unique",
     .aliases = {"ADD_UNIQUE"},
-    .title = "A new uniqueness that old code does not keep",
+    .title = "A new unique constraint that old code may violate",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers = "ADD UNIQUE, PRIMARY KEY or EXCLUDE, or CREATE UNIQUE INDEX, on a table in use, before the deployment.",
-    .why =
-        "Old code may write the same value twice, which now fails; where there are such rows already, the statement "
-        "itself fails.",
+    .why = "Old code may write duplicates, which now fail. If duplicates already exist, the statement itself fails.",
     .safe = R"sql(-- post_deploy, outside a transaction
 CREATE UNIQUE INDEX CONCURRENTLY orders_note_key ON orders (note);
--- then, in a migration of its own, short
+-- then, in a short, separate migration
 ALTER TABLE orders ADD CONSTRAINT orders_note_key UNIQUE USING INDEX orders_note_key;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 ALTER TABLE orders ADD CONSTRAINT orders_note_key UNIQUE (note))sql",

@@ -1,6 +1,6 @@
 #include "migration/rules/linter.h"
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,7 +8,7 @@ namespace {
 void check_no_lock_timeout(const Action& action, const Subject& subject, Report& report) {
   if (subject.lock_timeout || lock_of(action, subject.server) < LockMode::kShare) return;
   report.add("waits for its lock on " + describe(table_of(action, subject.schema)) +
-                 " without a lock_timeout, and everybody behind it",
+                 " without a lock_timeout, blocking the queries queued behind it",
              "SET lock_timeout = '2s';");
 }
 
@@ -23,10 +23,9 @@ const Rule kNoLockTimeout{
     .triggers =
         "A statement that takes a strong lock on a table in use, in a migration that sets no lock_timeout before it.",
     .why =
-        "While it waits for its lock, everything that comes after waits behind it. `syzygy migrate` asks for a lock "
-        "when "
-        "nobody is in the way, and for some milliseconds, so this rule is off; turn it on where another tool applies "
-        "the migrations.",
+        "While the statement waits for its lock, later queries queue behind it. `syzygy migrate` requests a lock only "
+        "when nothing conflicts, and with a short timeout, so this rule is off by default. Enable it if another tool "
+        "applies the migrations.",
     .safe = "SET lock_timeout = '2s';",
     .claim = Claim{.lock = LockMode::kAccessExclusive},
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN channel text"}},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,7 +8,7 @@ void check_no_way_back(const Action& action, const Subject& subject, Report& rep
   if (subject.has_down || !subject.others_have_down || subject.index != 0 ||
       &action != &subject.meanings[0].actions.front())
     return;
-  report.add("has no down migration, as others here have");
+  report.add("has no down migration, unlike others in this directory");
 }
 
 }  // namespace
@@ -23,7 +23,7 @@ const Rule kNoWayBack{
     .sqlite = true,
     .triggers = "A migration without a down script, in a directory where others have one.",
     .why = "It cannot be reverted with `syzygy migrate --revert-to`.",
-    .safe = "Write one below -- syzygy:down, or as N_name.down.sql; an empty one says that nothing has to be done.",
+    .safe = "Add one below -- syzygy:down, or as N_name.down.sql. An empty one means that there is nothing to revert.",
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN b int", .before = R"sql(ALTER TABLE orders ADD COLUMN a int;
 -- syzygy:down
 ALTER TABLE orders DROP COLUMN a)sql"}},

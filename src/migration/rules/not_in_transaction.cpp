@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -9,8 +9,8 @@ void check_not_in_transaction(const Action& action, const Subject& subject, Repo
   const Meaning& meaning = subject.meanings[subject.index];
   if (meaning.in_transaction == InTransaction::kAllowed) return;
   report.add(meaning.transaction_note + (meaning.in_transaction == InTransaction::kRefused
-                                             ? " cannot run in a transaction, and this migration is one"
-                                             : " does nothing in a transaction, and this migration is one"),
+                                             ? " cannot run in a transaction, but this migration runs in one"
+                                             : " has no effect in a transaction, but this migration runs in one"),
              "-- syzygy:no-transaction\n-- and this statement alone in the file");
 }
 
@@ -26,8 +26,9 @@ const Rule kNotInTransaction{
     .sqlite = true,
     .triggers =
         "CREATE INDEX CONCURRENTLY, DROP INDEX CONCURRENTLY, REINDEX CONCURRENTLY, VACUUM, CREATE DATABASE, ALTER "
-        "SYSTEM and their like, in a migration that runs in one. In SQLite, a PRAGMA that does nothing there.",
-    .why = "The server refuses it (SQLite ignores it), and the migration fails.",
+        "SYSTEM and similar statements, in a migration that runs in a transaction. In SQLite, a PRAGMA that has no "
+        "effect in a transaction.",
+    .why = "The server rejects the statement and the migration fails. SQLite silently ignores it.",
     .safe = R"sql(-- syzygy:no-transaction
 CREATE INDEX CONCURRENTLY orders_total ON orders (total);)sql",
     .fires = {{.sql = "CREATE INDEX CONCURRENTLY orders_total ON orders (total)", .refused_as = "25001"},

@@ -1,46 +1,47 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 bool is_key(ConstraintKind kind) { return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey; }
 
-// A key has to name what tells the partitions apart.
+// A unique key must include the partition key.
 void check_key(const Action& key, const ObjectName& table, const std::vector<std::string>& placed_by, Report& report) {
   if (!is_key(key.constraint) || !key.using_index.empty()) return;
   for (const std::string& column : placed_by) {
     if (std::ranges::find(key.columns, column) != key.columns.end()) continue;
     const std::string word = key.constraint == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY";
     return report.add("makes (" + sql_names(key.columns) + ") unique in " + describe(table) +
-                          ", which is partitioned by " + column + ", and PostgreSQL refuses a key without that",
+                          ", which is partitioned by " + column +
+                          ", and PostgreSQL requires the key to include that column",
                       word + " (" + sql_names(key.columns) + ", " + sql_name(column) + ")");
   }
 }
 
-// The columns of a partition are its table's.
+// A partition has the same columns as its parent.
 void check_partition(const Action& action, const Subject& subject, Report& report) {
   const KnownTable* table = subject.schema.table(action.object);
   if (table == nullptr || !subject.schema.exists(table->parent) || subject.schema.assumes_anything()) return;
   report.add(
       "changes the columns of " + describe(action.object) + ", which is a partition, and PostgreSQL refuses that",
-      "The same on " + sql_name(table->parent) + ", for all its partitions.");
+      "Run it on " + sql_name(table->parent) + ", which changes all partitions.");
 }
 
 void check_upkeep(const Action& action, const Subject& subject, Report& report) {
   const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
   const bool reindexes = action.kind == ActionKind::kReindex && !action.concurrently && subject.in_transaction;
   const bool sets = action.kind == ActionKind::kAlterOther && action.object.kind == ObjectKind::kTable &&
-                    action.note == "SET options";
+                    action.detail == ActionDetail::kSetOptions;
   const KnownTable* table = detaches || reindexes || sets ? partitioned_table(action, subject) : nullptr;
   if (table == nullptr) return;
   if (!detaches) {
     report.add((sets ? "sets storage parameters of " : "rebuilds in a transaction the indexes of ") +
                    describe(table->name) + ", which is partitioned, and PostgreSQL refuses that",
-               "The same on each of its partitions.");
+               "Run it on each partition.");
   } else if (!table->default_partition.empty()) {
     report.add("detaches CONCURRENTLY from " + describe(table->name) +
                    ", which has a default partition, and PostgreSQL refuses that",
@@ -80,8 +81,8 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
   }
   if (adds(action, ConstraintKind::kForeignKey) && action.not_valid && subject.server < 18) {
     report.add("adds a foreign key NOT VALID to " + of,
-               "The foreign key NOT VALID on each partition, VALIDATE CONSTRAINT there, and then it without NOT VALID "
-               "on the table, which takes them over.");
+               "Add the foreign key NOT VALID to each partition and validate it there, then add it to the parent "
+               "without NOT VALID.");
   }
   if (action.kind == ActionKind::kAddConstraint && is_key(action.constraint) && !action.using_index.empty()) {
     Action its = action;
@@ -93,21 +94,21 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
                key_by_partitions(its, action.constraint == ConstraintKind::kUnique ? "UNIQUE" : "PRIMARY KEY"));
   }
   if (adds(action, ConstraintKind::kExclude) && subject.server < 17) {
-    report.add("adds EXCLUDE to " + of, "The constraint on each partition, where that is enough.");
+    report.add("adds EXCLUDE to " + of, "Add the constraint to each partition, if that is sufficient.");
   }
   const bool placed = std::ranges::find(table->placed_by, action.part) != table->placed_by.end();
   if (placed && (action.kind == ActionKind::kDropColumn || action.kind == ActionKind::kAlterColumnType)) {
     report.add((action.kind == ActionKind::kDropColumn ? "drops " : "changes the type of ") + part_of(action) +
-                   ", which tells its partitions apart, and PostgreSQL refuses that",
-               "A new table, partitioned as it is to be, to which the rows move in batches.");
+                   ", which is part of the partition key, and PostgreSQL refuses that",
+               "Create a new table with the intended partitioning, and move the rows in batches.");
   }
   if (action.kind == ActionKind::kAddColumn && action.identity && has_partitions && subject.server < 17) {
-    report.add("adds an identity column to " + of, "A column with DEFAULT nextval(...) of a sequence of its own.");
+    report.add("adds an identity column to " + of, "Use a column with DEFAULT nextval(...) on a dedicated sequence.");
   }
   const bool all_need_it = action.kind == ActionKind::kAddColumn || adds(action, ConstraintKind::kCheck) ||
                            adds(action, ConstraintKind::kForeignKey);
   if (all_need_it && has_partitions && on_only(subject)) {
-    report.add("adds to ONLY " + of + ": its partitions need the same", "The same without ONLY.");
+    report.add("adds to ONLY " + of + ": its partitions need the same", "Omit ONLY.");
   }
 }
 
@@ -115,17 +116,17 @@ void check_not_on_partitioned(const Action& action, const Subject& subject, Repo
 
 const Rule kNotOnPartitioned{
     .id = "not-on-partitioned",
-    .title = "What PostgreSQL refuses on a partitioned table",
+    .title = "An operation that PostgreSQL rejects on a partitioned table",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .triggers =
-        "On a partitioned table: CREATE or DROP INDEX CONCURRENTLY; a key without the columns that tell the partitions "
-        "apart, or made of an index; another type of such a column, or its end; ONLY with what the partitions need, "
-        "too; storage parameters; REINDEX in a transaction; DETACH CONCURRENTLY beside a default partition; other "
-        "columns for one partition; "
-        "before PostgreSQL 18 a foreign key NOT VALID, before 17 EXCLUDE and an identity column.",
-    .why = "The statement fails. Most of it the server can do on the partitions themselves.",
+        "On a partitioned table: CREATE or DROP INDEX CONCURRENTLY; a key that omits the partition key or uses USING "
+        "INDEX; dropping a partition key column or changing its type; ONLY for a change that the partitions need too; "
+        "storage parameters; REINDEX in a transaction; DETACH CONCURRENTLY with a default partition; changing the "
+        "columns of one partition; a NOT VALID foreign key before PostgreSQL 18; EXCLUDE and identity columns before "
+        "PostgreSQL 17.",
+    .why = "The statement fails. Most of these operations work on the individual partitions.",
     .safe = R"sql(CREATE INDEX events_day ON ONLY events (day);
 -- on each partition, outside a transaction
 CREATE INDEX CONCURRENTLY events_2025_day ON events_2025 (day);

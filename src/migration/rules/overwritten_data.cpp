@@ -1,7 +1,7 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -10,17 +10,17 @@ void check_overwritten_data(const Action& action, const Subject& subject, Report
   if (subject.has_down) return;
   if (action.kind == ActionKind::kDelete) {
     if (!action.whole_table)
-      report.add("deletes rows of " + describe(action.object) + ", and nothing brings them back");
+      report.add("deletes rows of " + describe(action.object) + ", and there is no down migration to restore them");
     return;
   }
   if (action.kind != ActionKind::kUpdate || action.columns.empty()) return;
-  // What fills a column that this migration adds overwrites nothing.
+  // Filling a column that this migration adds overwrites nothing.
   const bool fills = std::ranges::all_of(action.columns, [&](const std::string& column) {
     return subject.done.find(ActionKind::kAddColumn, action.object, column) != nullptr;
   });
   if (!fills) {
     report.add("overwrites " + sql_names(action.columns) + " in " + describe(action.object) +
-               ", and nothing brings the old values back");
+               ", and there is no down migration to restore the old values");
   }
 }
 
@@ -28,15 +28,15 @@ void check_overwritten_data(const Action& action, const Subject& subject, Report
 
 const Rule kOverwrittenData{
     .id = "overwritten-data",
-    .title = "A backfill without a way back",
+    .title = "A backfill without a down migration",
     .group = HazardGroup::kLosesData,
     .severity = Severity::kNote,
     .sqlite = true,
     .triggers =
         "UPDATE of a column that the migration does not add, or DELETE ... WHERE, in a table in use, in a migration "
         "without a down script.",
-    .why = "What the rows held before is gone: reverting the migration cannot bring it back.",
-    .safe = R"sql(-- keep what is overwritten until nobody wants it back
+    .why = "The previous values are lost, and reverting the migration cannot restore them.",
+    .safe = R"sql(-- keep the old values until they are no longer needed
 CREATE TABLE orders_state_kept AS SELECT id, state FROM orders WHERE state = 'open';
 UPDATE orders SET state = 'new' WHERE state = 'open';)sql",
     .fires = {{.sql = "UPDATE orders SET state = 'new' WHERE state = 'open'",

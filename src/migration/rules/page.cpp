@@ -20,7 +20,7 @@ std::string indented(std::string_view text, std::string_view by) {
   return out;
 }
 
-// Words broken at so many columns; by default a terminal shows them as they are.
+// Wraps the text at word boundaries.
 std::string wrapped(std::string_view text, std::string_view by, std::size_t columns = 100) {
   std::string out(by);
   std::size_t column = by.size();
@@ -38,7 +38,7 @@ std::string wrapped(std::string_view text, std::string_view by, std::size_t colu
     }
     i = end + 1;
   }
-  // A blank before a line break is of no use to anybody.
+  // Remove trailing spaces.
   for (auto at = out.find(" \n"); at != std::string::npos; at = out.find(" \n", at)) out.erase(at, 1);
   return out;
 }
@@ -52,21 +52,21 @@ std::string about(const Rule& rule) {
   if (rule.when == When::kBeforeDeployment) text += "; only before the deployment";
   if (rule.when == When::kAfterDeployment) text += "; only after the deployment";
   if (rule.tables == Tables::kInUse) text += "; not on tables that the same plan creates";
-  if (rule.tables == Tables::kFilled) text += "; not on tables that are new or, by the catalogue, small";
+  if (rule.tables == Tables::kFilled) text += "; not on new tables, or on small ones with --database";
   text += rule.sqlite ? "; PostgreSQL and SQLite" : "; PostgreSQL";
   return text;
 }
 
 constexpr std::size_t kPageColumns = 140;
 
-// The text behind a first word that is written already.
+// The text, wrapped, after a leading label.
 std::string behind(std::string_view word, std::string_view text) {
   return wrapped(std::string(word) + " " + std::string(text), "", kPageColumns);
 }
 
-// What PostgreSQL was seen to do with an example.
+// PostgreSQL's observed behaviour for an example.
 std::string proof(const Rule& rule, const Example& example) {
-  if (!example.refused_as.empty()) return "PostgreSQL refuses it: SQLSTATE " + std::string(example.refused_as);
+  if (!example.refused_as.empty()) return "PostgreSQL rejects it: SQLSTATE " + std::string(example.refused_as);
   std::string text;
   if (const auto claim = example.claim ? example.claim : rule.claim) text = describe(*claim);
   if (!example.breaks.empty()) {
@@ -74,7 +74,7 @@ std::string proof(const Rule& rule, const Example& example) {
   }
   if (!example.seen.empty()) {
     text += text.empty() ? "" : "; ";
-    text += example.seen.starts_with("SELECT") ? "from then on it is true: " : "only then this works: ";
+    text += example.seen.starts_with("SELECT") ? "afterwards this is true: " : "only afterwards does this work: ";
     text += example.seen;
   }
   return text;
@@ -103,7 +103,7 @@ std::string explain(const Rule& rule) {
     }
     out += indented(example.sql, "  ") + "\n\n";
   }
-  out += "To ignore it for one statement, write above it:\n  -- syzygy:ignore " + std::string(rule.id) +
+  out += "To suppress it for one statement, add above it:\n  -- syzygy:ignore " + std::string(rule.id) +
          " because <the reason>\n";
   return out;
 }
@@ -121,20 +121,17 @@ std::string list_of_rules() {
     out += "  " + id + std::string(rule->title) + "\n";
     before = rule;
   }
-  return out + "\nsyzygy explain RULE says more of one.\n";
+  return out + "\nRun syzygy explain RULE for details.\n";
 }
 
 std::string rules_page() {
   std::string out =
-      "# Hazards\n\n"
-      "<!-- Written from src/migration/rules/*.cpp by the test migration_rules_test; do not edit. -->\n\n"
-      "What `syzygy lint` knows, one section each; `syzygy explain RULE` shows the same. How to use it: "
-      "[lint.md](lint.md).\n\n"
-      "What a rule says of locks, scans and rewrites was seen on a real PostgreSQL: the tests run each example there "
-      "and "
-      "compare\n`pg_locks`, sequential scans and relfilenodes with the claim, and run the statement of old code that "
-      "is "
-      "said to break,\nbefore and after. The examples speak of these tables, filled and in use:\n\n```sql\n" +
+      "# Lint rules\n\n<!-- Generated from src/migration/rules/*.cpp by the test migration_rules_test; do not edit. "
+      "-->\n\nThis page lists every rule of `syzygy lint`; `syzygy explain RULE` prints the same text. See "
+      "[lint.md](lint.md) for usage.\n\nThe tests verify each claim about locks, scans and rewrites on a real "
+      "PostgreSQL server. They run each example, check\n`pg_locks`, sequential scans and relfilenodes, and run the old "
+      "code's statement that is expected to break,\nbefore and after. The examples use these tables, which have rows "
+      "and are in use:\n\n```sql\n" +
       std::string(kExampleTables) + "```\n\n";
   const Rule* before = nullptr;
   std::string line;
@@ -152,7 +149,7 @@ std::string rules_page() {
            behind("**" + std::string(rule->title) + "**", "(" + about(*rule) + ")") + "\n\n";
     if (!rule->aliases.empty()) out += "Also known as " + names(rule->aliases) + ".\n\n";
     out += behind("When:", rule->triggers) + "\n\n" + behind("Why:", rule->why) + "\n\nInstead:\n\n```sql\n" +
-           std::string(rule->safe) + "\n```\n\nFires on, with what PostgreSQL was seen to do:\n\n```sql\n";
+           std::string(rule->safe) + "\n```\n\nFires on (with the observed behaviour of PostgreSQL):\n\n```sql\n";
     for (const Example& example : rule->fires) {
       if (!example.before.empty()) out += "-- after a release with:\n" + indented(example.before, "--   ") + "\n";
       out += std::string(example.sql) + ";\n";

@@ -1,4 +1,4 @@
-// page.h - the rules as text for people: one of them (`syzygy explain`), the list, and docs/rules.md.
+// page.h - renders the rules as text: one rule (`syzygy explain`), the list, and docs/rules.md.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
 #include "migration/rules/partitioned.h"
 
 #include <algorithm>
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -39,7 +39,7 @@ std::string key_by_partitions(const Action& action, std::string_view key) {
   const std::string name = sql_name(action.part.empty() ? servers_name(action) : action.part);
   return "ALTER TABLE ONLY " + sql_name(action.object) + " ADD CONSTRAINT " + name + " " + std::string(key) + columns +
          ";\n-- then for each partition\n-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY ... ON ..." +
-         columns + ";\n-- and in a migration of its own\nALTER TABLE ... ADD CONSTRAINT ... " + std::string(key) +
+         columns + ";\n-- and in a separate migration\nALTER TABLE ... ADD CONSTRAINT ... " + std::string(key) +
          " USING INDEX ...;\nALTER INDEX " + name + " ATTACH PARTITION ...;";
 }
 

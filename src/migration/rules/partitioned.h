@@ -1,4 +1,4 @@
-// partitioned.h - what several rules ask of partitioned tables, and advise there.
+// partitioned.h - checks and advice for partitioned tables, shared by several rules.
 #pragma once
 
 #include <string>
@@ -8,14 +8,14 @@
 
 namespace syzygy {
 
-// The table that the action is about, or stands on; nullptr: it is not known to be partitioned.
+// The action's table if it is known to be partitioned; otherwise nullptr.
 const KnownTable* partitioned_table(const Action& action, const Subject& subject);
-// ALTER TABLE ONLY: the partitions are left as they are.
+// Whether the statement is ALTER TABLE ONLY, which does not change the partitions.
 bool on_only(const Subject& subject);
-// A key for a partitioned table, which takes over what its partitions have. `key`: "UNIQUE", "PRIMARY KEY".
+// Advice for adding a key to a partitioned table, partition by partition. `key` is "UNIQUE" or "PRIMARY KEY".
 std::string key_by_partitions(const Action& action, std::string_view key);
 
-// The table is known to have partitions, and each of them has what it is to get: it takes that over, and reads nothing.
+// Whether every known partition already has this index or foreign key, so that the parent reuses them without a scan.
 bool partitions_have(const Action& index_or_foreign_key, const Subject& subject);
 
 }  // namespace syzygy

@@ -1,13 +1,12 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_refresh_materialized_view(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.note != "REFRESH MATERIALIZED VIEW" || action.concurrently)
-    return;
-  report.add("refreshes " + describe(action.object) + " while its readers wait",
+  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kRefresh || action.concurrently) return;
+  report.add("refreshes " + describe(action.object) + " while blocking its readers",
              "REFRESH MATERIALIZED VIEW CONCURRENTLY " + sql_name(action.object) +
                  ";  -- needs a unique index on it: CREATE UNIQUE INDEX CONCURRENTLY first, if it has none");
 }
@@ -16,11 +15,11 @@ void check_refresh_materialized_view(const Action& action, const Subject&, Repor
 
 const Rule kRefreshMaterializedView{
     .id = "refresh-materialized-view",
-    .title = "A materialized view is refreshed while its readers wait",
+    .title = "Refreshing a materialized view blocks its readers",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kWarning,
     .triggers = "REFRESH MATERIALIZED VIEW without CONCURRENTLY.",
-    .why = "It takes an ACCESS EXCLUSIVE lock on the view for as long as its query takes.",
+    .why = "It holds an ACCESS EXCLUSIVE lock on the view for as long as its query runs.",
     .safe = "REFRESH MATERIALIZED VIEW CONCURRENTLY customer_counts;  -- needs a unique index on it",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true, .table = "customer_counts"},
     .fires = {{.sql = "REFRESH MATERIALIZED VIEW customer_counts"}},

@@ -205,7 +205,7 @@ std::string describe(const Claim& claim) {
   std::string words = lock(claim.lock, claim.table);
   if (claim.other != LockMode::kNone) words += ", " + lock(claim.other, claim.other_table);
   if (claim.scans) words += "; reads all of " + std::string(claim.table);
-  if (claim.rewrites) words += "; writes it, or an index of it, anew";
+  if (claim.rewrites) words += "; rewrites it or one of its indexes";
   return words;
 }
 

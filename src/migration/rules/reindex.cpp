@@ -1,11 +1,11 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
 namespace {
 
-// REINDEX [(...)] SYSTEM: the catalogue's own indexes, which the server never builds beside anything.
+// REINDEX [(...)] SYSTEM. The server cannot rebuild catalog indexes concurrently.
 bool is_of_system(const Subject& subject) {
   Lexer lexer(subject.dialect, subject.statement().text);
   int depth = 0;
@@ -24,13 +24,13 @@ bool is_of_system(const Subject& subject) {
 void check_reindex(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kReindex || action.concurrently) return;
   if (is_of_system(subject)) {
-    return report.add("rebuilds the indexes of the system's catalogue while everything waits",
-                      "Run it by hand while no code runs: PostgreSQL cannot build these CONCURRENTLY.");
+    return report.add("rebuilds the indexes of the system's catalogue while blocking reads and writes",
+                      "Run it manually during a maintenance window: PostgreSQL cannot build these CONCURRENTLY.");
   }
   report.add("rebuilds " +
                  (action.object.name.empty() ? std::string("indexes")
                                              : "the indexes of " + describe(table_of(action, subject.schema))) +
-                 " while writes wait",
+                 " while blocking writes",
              "-- syzygy:no-transaction\nREINDEX ... CONCURRENTLY ...;");
 }
 
@@ -39,12 +39,14 @@ void check_reindex(const Action& action, const Subject& subject, Report& report)
 const Rule kReindex{
     .id = "reindex",
     .aliases = {"REINDEX", "require-concurrent-reindex"},
-    .title = "An index is rebuilt while writes wait",
+    .title = "Rebuilding an index blocks writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "REINDEX without CONCURRENTLY.",
-    .why = "It reads the whole table under a SHARE lock, and reads that would use the index wait as well.",
+    .why =
+        "PostgreSQL scans the whole table under a SHARE lock, which blocks writes. Reads that would use the index are "
+        "blocked too.",
     .safe = R"sql(-- syzygy:no-transaction
 REINDEX TABLE CONCURRENTLY orders;)sql",
     .claim = Claim{.lock = LockMode::kShare, .scans = true, .rewrites = true},

@@ -1,19 +1,19 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_rename_column(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kRename || action.part.empty() || action.note != "column" ||
+  if (action.kind != ActionKind::kRename || action.part.empty() || action.detail != ActionDetail::kColumn ||
       action.object.kind != ObjectKind::kTable)
     return;
-  // It takes the place of one that is gone: what code knows by that name, drop-column tells.
+  // It replaces a dropped column, which drop-column reports.
   if (subject.in_transaction && subject.done.find(ActionKind::kDropColumn, action.object, action.new_name) != nullptr) {
     return;
   }
   report.add("renames " + part_of(action) + " to " + action.new_name +
-                 ": old code knows only the old name, new code only the new one",
+                 ": old code uses only the old name, new code only the new one",
              "add " + sql_name(action.new_name) + ", keep both equal by a trigger, move the code, then drop " +
                  sql_name(action.part) + " (see syzygy split)");
 }
@@ -29,8 +29,8 @@ const Rule kRenameColumn{
     .sqlite = true,
     .triggers = "RENAME COLUMN on a table in use.",
     .why =
-        "There is no moment for it: before the deployment old code fails, which uses the old name; after it new code "
-        "fails until it ran, which uses the new one.",
+        "Neither stage is safe. Before the deployment, the rename breaks old code; after it, new code fails until the "
+        "rename has run.",
     .safe = R"sql(-- pre_deploy: both names, kept equal by a trigger (syzygy split writes it)
 ALTER TABLE orders ADD COLUMN remark text;
 -- post_deploy, in a later release

@@ -1,11 +1,11 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_rename_enum_value(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kRename || action.note != "value") return;
+  if (action.kind != ActionKind::kRename || action.detail != ActionDetail::kEnumValue) return;
   report.add("renames value " + action.part + " of " + describe(action.object) + " to " + action.new_name +
              ", which old code still writes");
 }
@@ -14,14 +14,12 @@ void check_rename_enum_value(const Action& action, const Subject&, Report& repor
 
 const Rule kRenameEnumValue{
     .id = "rename-enum-value",
-    .title = "A value of an enum is renamed",
+    .title = "An enum value is renamed",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers = "ALTER TYPE ... RENAME VALUE.",
-    .why =
-        "Old code writes and compares with the old value, new code with the new one; each fails while the other one "
-        "stands.",
-    .safe = R"sql(-- pre_deploy: a second value, which code that reads takes for the same
+    .why = "Old code uses the old value and new code the new one, so one of them fails at any given time.",
+    .safe = R"sql(-- pre_deploy: add a second value, which readers treat as equivalent
 ALTER TYPE mood ADD VALUE 'fine';
 -- then move the rows in batches, and leave the old value unused)sql",
     .fires = {{.sql = "ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'",

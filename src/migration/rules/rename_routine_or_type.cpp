@@ -1,17 +1,19 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_rename_routine_or_type(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kRename || action.note == "value" || action.note == "constraint") return;
+  if (action.kind != ActionKind::kRename || action.detail == ActionDetail::kEnumValue ||
+      action.detail == ActionDetail::kConstraint)
+    return;
   const ObjectKind kind = action.object.kind;
   if (kind != ObjectKind::kFunction && kind != ObjectKind::kType && kind != ObjectKind::kDomain &&
       kind != ObjectKind::kSequence)
     return;
-  if (action.part.empty() && is_made_again(action.object, subject)) return;
+  if (action.part.empty() && is_recreated_later(action.object, subject)) return;
   report.add("renames " + part_of(action, "attribute") + " to " + action.new_name + ", which old code does not know");
 }
 
@@ -23,8 +25,8 @@ const Rule kRenameRoutineOrType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers =
-        "ALTER FUNCTION, TYPE, DOMAIN or SEQUENCE ... RENAME TO, or RENAME ATTRIBUTE; not where the same "
-        "transaction makes another one of the old name.",
+        "ALTER FUNCTION, TYPE, DOMAIN or SEQUENCE ... RENAME TO, or RENAME ATTRIBUTE, unless the same transaction "
+        "creates another object with the old name.",
     .why = "Old code calls it, or casts to it, by its old name.",
     .safe = R"sql(-- pre_deploy: both names
 CREATE FUNCTION count_of_orders() RETURNS bigint LANGUAGE sql AS 'SELECT order_count()';

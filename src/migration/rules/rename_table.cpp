@@ -1,16 +1,16 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_rename_table(const Action& action, const Subject& subject, Report& report) {
   if (!renames(action, ObjectKind::kTable)) return;
-  // A view, or another table, takes its place at once.
-  if (is_made_again({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
+  // A view or another table replaces it in the same transaction.
+  if (is_recreated_later({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
   report.add("renames " + describe(action.object) + " to " + action.new_name +
-                 ": old code knows only the old name, new code only the new one",
+                 ": old code uses only the old name, new code only the new one",
              "in the same transaction: CREATE VIEW " + sql_name(action.object) + " AS SELECT * FROM " +
                  sql_name(action.new_name) + ";");
 }
@@ -25,10 +25,10 @@ const Rule kRenameTable{
     .severity = Severity::kError,
     .sqlite = true,
     .triggers = "ALTER TABLE ... RENAME TO on a table in use.",
-    .why = "There is no moment for it: old code knows only the old name, new code only the new one.",
+    .why = "Neither stage is safe: old code uses only the old name, and new code only the new one.",
     .safe = R"sql(BEGIN;
 ALTER TABLE orders RENAME TO purchases;
-CREATE VIEW orders AS SELECT * FROM purchases;  -- simple enough to be written through
+CREATE VIEW orders AS SELECT * FROM purchases;  -- automatically updatable
 COMMIT;
 -- post_deploy, in a later release
 DROP VIEW orders;)sql",

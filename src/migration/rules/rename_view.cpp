@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,22 +8,22 @@ namespace {
 void check_rename_view(const Action& action, const Subject& subject, Report& report) {
   const bool view = action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
   if (action.kind != ActionKind::kRename || !view) return;
-  if (action.part.empty() && is_made_again(action.object, subject)) return;
+  if (action.part.empty() && is_recreated_later(action.object, subject)) return;
   report.add("renames " + part_of(action) + " to " + action.new_name +
-             ": old code knows only the old name, new code only the new one");
+             ": old code uses only the old name, new code only the new one");
 }
 
 }  // namespace
 
 const Rule kRenameView{
     .id = "rename-view",
-    .title = "A view or a column of one is renamed",
+    .title = "A view or one of its columns is renamed",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .triggers =
-        "ALTER VIEW or ALTER MATERIALIZED VIEW ... RENAME TO, or RENAME COLUMN; not where the same "
-        "transaction makes another view of the old name.",
-    .why = "Old code knows only the old name, new code only the new one.",
+        "ALTER VIEW or ALTER MATERIALIZED VIEW ... RENAME TO, or RENAME COLUMN, unless the same transaction creates "
+        "another view with the old name.",
+    .why = "Old code uses only the old name, and new code only the new one.",
     .safe = R"sql(-- pre_deploy: both
 CREATE VIEW names_of_customers AS SELECT * FROM customer_names;
 -- post_deploy, in a later release

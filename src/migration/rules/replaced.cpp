@@ -14,7 +14,7 @@ std::string key(ObjectKind kind, const ObjectName& object) {
 }  // namespace
 
 Given::Given(std::span<const Meaning> migration) {
-  // Asked only of what goes, also in a body.
+  // Only needed if something is dropped, renamed or moved, possibly in a body.
   const auto goes = [](const Action& action) {
     return action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename ||
            action.kind == ActionKind::kSetSchema || action.kind == ActionKind::kOpaque;
@@ -42,7 +42,7 @@ bool Given::behind(std::size_t statement, const ObjectName& object) const {
   return has(ObjectKind::kView) || has(ObjectKind::kMaterializedView) || has(ObjectKind::kTable);
 }
 
-bool is_made_again(const ObjectName& object, const Subject& subject) {
+bool is_recreated_later(const ObjectName& object, const Subject& subject) {
   return subject.in_transaction && subject.given.behind(subject.index, object);
 }
 

@@ -1,25 +1,26 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_revoke(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kRestrict || !action.object.name.empty() || action.note != "revokes rights") return;
-  report.add("revokes rights that old code may still use");
+  if (action.kind != ActionKind::kRestrict || !action.object.name.empty() || action.detail != ActionDetail::kRevoke)
+    return;
+  report.add("revokes privileges that old code may still need");
 }
 
 }  // namespace
 
 const Rule kRevoke{
     .id = "revoke",
-    .title = "Rights are taken away while old code runs",
+    .title = "Privileges are revoked while old code is running",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .when = When::kBeforeDeployment,
-    .triggers = "REVOKE before the deployment, on something in use.",
-    .why = "Old code may still use the rights.",
-    .safe = R"sql(-- post_deploy, when no old code runs
+    .triggers = "REVOKE before the deployment, on an object in use.",
+    .why = "Old code may still need the privileges.",
+    .safe = R"sql(-- post_deploy, once no old code is running
 REVOKE INSERT ON orders FROM clerk;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 REVOKE SELECT ON orders FROM clerk)sql",

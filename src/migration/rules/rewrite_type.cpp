@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/schema/types.h"
 
 namespace syzygy {
@@ -18,7 +18,7 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
     case TypeWork::kRewrite: {
       const TypeChange change = type_change(subject.schema, column != nullptr ? column->type : "", action.type);
       std::string message = changes + (column != nullptr ? " from " + column->type : "") + " to " + action.type +
-                            ", which writes the table anew while everything waits";
+                            ", which rewrites the table while blocking reads and writes";
       if (!change.known) message += " (assumed: the old type is not known)";
       if (change.unless_utc && !action.converts && action.casts.empty())
         message += " (unless the session's TimeZone is UTC)";
@@ -26,13 +26,12 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
     }
     case TypeWork::kSortedIndexes: {
       const std::string collation = action.collation.empty() ? "" : " COLLATE " + sql_name(action.collation);
-      return report.add(
-          "changes the collation of " + part_of(action) + " to " +
-              (action.collation.empty() ? "its type's own" : "\"" + action.collation + "\"") +
-              ", which builds every index on it anew while everything waits",
-          "-- an index with the new collation beside it, outside a transaction; drop the old one before the change\n"
-          "CREATE INDEX CONCURRENTLY ... ON " +
-              sql_name(action.object) + " (" + name + collation + ");");
+      return report.add("changes the collation of " + part_of(action) + " to " +
+                            (action.collation.empty() ? "its type's own" : "\"" + action.collation + "\"") +
+                            ", which rebuilds every index on it and blocks reads and writes until it finishes",
+                        "-- build a second index with the new collation, outside a transaction; drop the old one "
+                        "before the change\nCREATE INDEX CONCURRENTLY ... ON " +
+                            sql_name(action.object) + " (" + name + collation + ");");
     }
     case TypeWork::kIndexes:
     case TypeWork::kComputedIndexes: {
@@ -40,26 +39,27 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
       // PostgreSQL refuses CONCURRENTLY on a partitioned table.
       const std::string beside = known != nullptr && known->partitioned ? "" : " CONCURRENTLY";
       return report.add(
-          changes + " to " + action.type + ", which builds " +
+          changes + " to " + action.type + ", which rebuilds " +
               (work == TypeWork::kIndexes ? "every index on it" : "its indexes with an expression or a WHERE") +
-              " anew while everything waits",
+              " and blocks reads and writes until it finishes",
           "-- drop these indexes first\n-- syzygy:no-transaction\nDROP INDEX" + beside +
-              " ...;\n-- then, in a migration of its own\n" + table + " ALTER COLUMN " + name + " TYPE " + action.type +
+              " ...;\n-- then, in a separate migration\n" + table + " ALTER COLUMN " + name + " TYPE " + action.type +
               ";\n-- and build them again\n-- syzygy:no-transaction\nCREATE INDEX" + beside + " ...;");
     }
     case TypeWork::kPartitions:
-      return report.add("changes the type of " + part_of(action) +
-                            ", and reads its partitions for their indexes or CHECKs on it while everything waits",
-                        "Drop those in a migration before it, and make them again behind it, partition by partition: "
-                        "indexes CONCURRENTLY, CHECKs NOT VALID.");
+      return report.add(
+          "changes the type of " + part_of(action) +
+              ", and reads its partitions for their indexes or CHECKs on it while blocking reads and writes",
+          "Drop them in an earlier migration, and recreate them partition by partition in a later one: indexes "
+          "CONCURRENTLY, CHECKs NOT VALID.");
     case TypeWork::kChecks: {
       const KnownConstraint* check = subject.schema.check_on(action.object, action.part);
       const std::string its = sql_name(check->name);
       return report.add(changes + " to " + action.type + ", and checks " + check->name +
-                            " for every row again while everything waits",
+                            " for every row again while blocking reads and writes",
                         table + " DROP CONSTRAINT " + its + ";\n" + table + " ALTER COLUMN " + name + " TYPE " +
                             action.type + ";\n" + table + " ADD CONSTRAINT " + its +
-                            " CHECK (...) NOT VALID;\n-- in a transaction of its own\n" + table +
+                            " CHECK (...) NOT VALID;\n-- in a separate transaction\n" + table +
                             " VALIDATE CONSTRAINT " + its + ";");
     }
   }
@@ -70,18 +70,18 @@ void check_rewrite_type(const Action& action, const Subject& subject, Report& re
 const Rule kRewriteType{
     .id = "rewrite-type",
     .aliases = {"changing-column-type"},
-    .title = "A type change writes the whole table anew",
+    .title = "Changing a column's type rewrites the table",
     .group = HazardGroup::kRewrites,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers =
-        "ALTER COLUMN ... TYPE to a type whose values are stored differently; to one that is stored alike, where the "
-        "column has a CHECK, an index with an expression or a WHERE, or one that sorts the new type otherwise.",
+        "ALTER COLUMN ... TYPE to a type with a different storage format; or to one with the same format, if the "
+        "column has a CHECK, an expression or partial index, or an index whose sort order changes.",
     .why =
-        "The table and its indexes are written anew under an ACCESS EXCLUSIVE lock. Growing a varchar, varchar to "
-        "text, more digits of a numeric with the same scale, cidr to inet, a domain that checks nothing are free; "
-        "timestamp to timestamptz is only where TimeZone is UTC. A CHECK on the column is checked again for every row.",
-    .safe = R"sql(-- pre_deploy: a new column, kept by a trigger, filled in batches
+        "PostgreSQL rewrites the table and its indexes under an ACCESS EXCLUSIVE lock. These changes need no rewrite: "
+        "a longer varchar, varchar to text, more numeric precision with the same scale, cidr to inet, an unconstrained "
+        "domain, and timestamp to timestamptz if TimeZone is UTC. Any CHECK on the column is rechecked for every row.",
+    .safe = R"sql(-- pre_deploy: a new column, maintained by a trigger and backfilled in batches
 ALTER TABLE orders ADD COLUMN quantity_new bigint;
 -- post_deploy: swap the names in one short transaction, then drop the old one)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},

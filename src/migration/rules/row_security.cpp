@@ -1,27 +1,27 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_row_security(const Action& action, const Subject&, Report& report) {
   if (action.kind != ActionKind::kRestrict || action.object.name.empty()) return;
-  report.add(action.note + " for " + describe(action.on.name.empty() ? action.object : action.on) +
-             ", which old code is not written for");
+  report.add(describe_detail(action) + " for " + describe(action.on.name.empty() ? action.object : action.on) +
+             ", which old code may not expect");
 }
 
 }  // namespace
 
 const Rule kRowSecurity{
     .id = "row-security",
-    .title = "Row level security is turned on while old code runs",
+    .title = "Row-level security is enabled while old code is running",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .triggers = "ENABLE or FORCE ROW LEVEL SECURITY, or a restrictive policy, before the deployment.",
     .why =
-        "Without a policy that lets them, all but the owner see no rows and may write none. Old code does not set what "
-        "the new policies look at.",
+        "Without a permissive policy, roles other than the owner can neither read nor write any rows. Old code does "
+        "not set the values that the new policies check.",
     .safe = R"sql(-- pre_deploy: the policies, which do nothing yet
 CREATE POLICY orders_all ON orders USING (true);
 -- post_deploy

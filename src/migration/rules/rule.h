@@ -1,9 +1,8 @@
-// rule.h - one hazard, as data: what triggers it, why it hurts, what it claims of the database, the safe form,
-// examples.
+// rule.h - a lint rule as data: its trigger, rationale, claims about the database, safe form and examples.
 //
-// One file per hazard defines one Rule; registry.cpp lists them. `syzygy explain` and docs/rules.md are written from
-// these fields, and tests hold each claim against a real PostgreSQL: a rule about locks, scans or rewrites without a
-// claim, or with one that the server contradicts, fails the build. A check is pure: values in, messages out.
+// Each rule has its own file, and registry.cpp lists them. `syzygy explain` and docs/rules.md are generated from these
+// fields. Tests verify each claim on a real PostgreSQL server, and fail if a rule about locks, scans or rewrites has no
+// claim or a wrong one. Checks are pure.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +32,7 @@ enum class HazardGroup : std::uint8_t {
   kRewrites,
   kCannotWork,
   kLosesData,
-  kQuality,  // off unless asked for
+  kQuality,  // off by default
 };
 
 // PostgreSQL's table locks, in its order.
@@ -54,7 +53,7 @@ struct Claim {
   LockMode lock = LockMode::kNone;   // the strongest lock on `table`
   LockMode other = LockMode::kNone;  // and on `other_table`
   bool scans = false;                // reads all of `table` while it holds the lock
-  bool rewrites = false;             // writes all of `table`, or of one of its indexes, anew
+  bool rewrites = false;             // rewrites `table` or one of its indexes
   std::string_view table = "orders";
   std::string_view other_table = "customers";
 
@@ -65,34 +64,34 @@ struct Claim {
 struct Example {
   std::string_view sql;
   std::string_view before = {};      // a migration of an earlier release
-  std::string_view breaks = {};      // what code does that works before it and fails after it
+  std::string_view breaks = {};      // an application statement that works before and fails after
   std::optional<Claim> claim = {};   // where it differs from the rule's
-  std::string_view refused_as = {};  // the SQLSTATE with which the server refuses it
-  std::string_view seen = {};        // a question whose answer is true only afterwards, or what works only then
+  std::string_view refused_as = {};  // the SQLSTATE with which the server rejects it
+  std::string_view seen = {};        // a query that is true, or a statement that works, only afterwards
 };
 
 // Which tables a rule is about.
 enum class Tables : std::uint8_t {
   kAny,
   kInUse,   // not those that the same plan creates
-  kFilled,  // nor those that the catalogue says are small
+  kFilled,  // also not those that the catalog reports as small
 };
 
-// When what the migration does hurts.
+// In which stage the change is a problem.
 enum class When : std::uint8_t {
   kAlways,
   kBeforeDeployment,  // old code still runs: pre_deploy, ambiguous, or applied in one phase
   kAfterDeployment,   // new code runs already
 };
 
-// What the statements of a migration did so far to the parts of things.
+// The actions of a migration so far, by object and part.
 class Done {
  public:
   void note(const Meaning& meaning);
-  // The first that did `kind` to that part of the object; nullptr: none. Without a part: dropped it, or copied rows
-  // into it.
+  // The first action of `kind` on that part of the object; nullptr if none. Without a part, only drops and row copies
+  // are recorded.
   [[nodiscard]] const Action* find(ActionKind kind, const ObjectName& object, std::string_view part) const;
-  // As find(), in the transaction at hand.
+  // Like find(), within the current transaction.
   [[nodiscard]] bool in_transaction(ActionKind kind, const ObjectName& object, std::string_view part) const;
   void end_transaction() { held_.clear(); }
 
@@ -102,18 +101,18 @@ class Done {
   std::unordered_set<std::string> held_;
 };
 
-// Which names a migration gives to things, by CREATE or by RENAME, and in which of its statements.
+// The names that a migration assigns with CREATE or RENAME, and in which statements.
 class Given {
  public:
   explicit Given(std::span<const Meaning> migration);
-  // A statement behind that one gives it to something of that kind; in place of a view, to a table as well.
+  // Whether a later statement assigns the name to an object of that kind. A table can also replace a view.
   [[nodiscard]] bool behind(std::size_t statement, const ObjectName& object) const;
 
  private:
   std::unordered_map<std::string, std::size_t> last_;  // by kind and name
 };
 
-// Everything that a check may look at. Views what the linter owns.
+// Everything that a check may inspect. It refers to data that the linter owns.
 struct Subject {
   Dialect dialect = Dialect::kPostgres;
   int server = 15;  // PostgreSQL's major version, assumed where there is no connection
@@ -122,18 +121,18 @@ struct Subject {
   std::span<const Meaning> meanings;
   std::size_t index;  // of the statement
   bool in_transaction = true;
-  bool as_written = false;  // the file's own BEGIN and COMMIT count, or it is marked to run outside of a transaction
+  bool as_written = false;  // the file has its own transactions, or is marked no-transaction
   bool utc = false;         // an earlier statement of the file has set TimeZone to UTC
-  const Schema& schema;     // as it stands before this statement
-  const Done& done;         // with the statement itself
+  const Schema& schema;     // before this statement
+  const Done& done;         // including this statement
   const Given& given;
   LockMode held = LockMode::kNone;  // the strongest lock that the transaction holds already, on a table in use
   std::size_t held_since = 0;       // the statement that took it
   ObjectName held_on;               // and the table
   bool lock_timeout = false;        // an earlier statement of the file has set it
-  bool has_down = false;            // there is a way back
+  bool has_down = false;            // the migration has a down migration
   bool others_have_down = false;    // other migrations of the directory have one
-  bool in_body = false;             // the action stands in a DO block or in a function that is called
+  bool in_body = false;             // the action is in a DO block or a called function
   bool assume_required = false;     // see LintOptions
   std::vector<std::string> enum_values = {};  // that earlier statements of the file have added
   bool row_security_off = false;              // set by an earlier statement of the file: hidden rows are then an error
@@ -142,15 +141,16 @@ struct Subject {
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }
 };
 
-// What a check finds, in the order found.
+// A check's findings, in order.
 class Report {
  public:
   struct Entry {
     std::string message;
-    std::string safe;  // the safe form with the names of the case; empty: the rule's
+    std::string safe;  // the safe form with this statement's names; empty: the rule's
     When when = When::kAlways;
   };
-  // `message` says what this statement does: "drops column email of table users, which old code still reads".
+  // `message` says what this statement does: "drops column email of table users, which old code still reads". It is
+  // part of the finding's fingerprint; see fingerprint.h before rewording it.
   void add(std::string message, std::string safe = {}, When when = When::kAlways) {
     entries_.push_back({std::move(message), std::move(safe), when});
   }
@@ -177,7 +177,7 @@ struct Rule {
   std::vector<Example> fires = {};
   std::vector<Example> silent = {};  // near misses
 
-  // Called for each action of a migration (also those that a new table is made of, where `parts` is set).
+  // Called for each action of a migration and, if `parts` is set, for the columns and constraints of new tables.
   void (*check)(const Action& action, const Subject& subject, Report& report) = nullptr;
   bool parts = false;
 };
@@ -185,10 +185,10 @@ struct Rule {
 // Every rule, in the order of the documentation: by group, then by id.
 std::span<const Rule* const> all_rules();
 
-// By id or alias, whatever its case, _ for -; nullptr: there is none.
+// Finds a rule by id or alias, ignoring case and treating _ as -. Nullptr if there is none.
 const Rule* find_rule(std::string_view name);
 
-// The tables that the examples speak of: `orders`, in use and filled, and what stands around it.
+// The schema that the examples use: `orders`, which has rows and is in use, and related objects.
 extern const std::string_view kExampleTables;
 
 std::string_view to_string(Severity severity);  // "off", "note", "warning", "error"
@@ -196,7 +196,7 @@ std::string_view to_string(HazardGroup group);  // "breaks old code"
 std::string_view to_string(LockMode mode);      // "ACCESS EXCLUSIVE"
 std::optional<Severity> severity_of(std::string_view word);
 
-// "an ACCESS EXCLUSIVE lock on the table, for a scan of it": a claim in words.
+// "ACCESS EXCLUSIVE on orders; reads all of orders"
 std::string describe(const Claim& claim);
 
 }  // namespace syzygy

@@ -1,12 +1,13 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_serial_column(const Action& action, const Subject&, Report& report) {
   if (action.kind != ActionKind::kAddColumn || !action.serial) return;
-  report.add("adds " + part_of(action) + ", a " + action.type + ", which writes the table anew while everything waits");
+  report.add("adds " + part_of(action) + ", a " + action.type +
+             ", which rewrites the table while blocking reads and writes");
 }
 
 }  // namespace
@@ -14,16 +15,16 @@ void check_serial_column(const Action& action, const Subject&, Report& report) {
 const Rule kSerialColumn{
     .id = "serial-column",
     .aliases = {"adding-serial-primary-key-field"},
-    .title = "A serial column writes the whole table anew",
+    .title = "Adding a serial column rewrites the table",
     .group = HazardGroup::kRewrites,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "ADD COLUMN of type serial, bigserial or smallserial on a table in use.",
-    .why = "Each row gets a number of its own: the table is written anew under an ACCESS EXCLUSIVE lock.",
+    .why = "Each row gets its own number, which rewrites the table under an ACCESS EXCLUSIVE lock.",
     .safe = R"sql(ALTER TABLE orders ADD COLUMN place bigint;
 CREATE SEQUENCE orders_place OWNED BY orders.place;
 ALTER TABLE orders ALTER COLUMN place SET DEFAULT nextval('orders_place');
--- then fill the rows that are there in batches)sql",
+-- then backfill the existing rows in batches)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},
     .fires = {{.sql = "ALTER TABLE orders ADD COLUMN place bigserial"}},
     .silent = {{.sql = "ALTER TABLE orders ADD COLUMN place bigint"}, {.sql = "CREATE TABLE parcels (id bigserial)"}},

@@ -1,12 +1,15 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_set_logged(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAlterOther || (action.note != "SET LOGGED" && action.note != "SET UNLOGGED")) return;
-  report.add(action.note + " writes " + describe(action.object) + " anew while everything waits");
+  if (action.kind != ActionKind::kAlterOther ||
+      (action.detail != ActionDetail::kSetLogged && action.detail != ActionDetail::kSetUnlogged))
+    return;
+  report.add(describe_detail(action) + " rewrites " + describe(action.object) +
+             " and blocks reads and writes until it finishes");
 }
 
 }  // namespace
@@ -18,8 +21,10 @@ const Rule kSetLogged{
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "SET LOGGED, SET UNLOGGED.",
-    .why = "The whole table is written anew under an ACCESS EXCLUSIVE lock. What is UNLOGGED is empty after a crash.",
-    .safe = "Create a table of the other kind, fill it in batches, and swap the names.",
+    .why =
+        "PostgreSQL rewrites the whole table under an ACCESS EXCLUSIVE lock. An UNLOGGED table is emptied after a "
+        "crash.",
+    .safe = "Create a new table with that setting, fill it in batches, and swap the names.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},
     .fires = {{.sql = "ALTER TABLE orders SET UNLOGGED"}},
     .silent = {{.sql = "CREATE UNLOGGED TABLE parcels (id bigint)"},

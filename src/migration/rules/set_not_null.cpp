@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -8,9 +8,9 @@ void check_set_not_null(const Action& action, const Subject& subject, Report& re
   if (action.kind != ActionKind::kSetNotNull || action.object.kind != ObjectKind::kTable) return;
   if (subject.done.find(ActionKind::kAddColumn, action.object, action.part) != nullptr) {
     const KnownColumn* column = subject.schema.column(action.object, action.part);
-    if (column != nullptr && column->has_default) return;  // its default fills what old code leaves out
+    if (column != nullptr && column->has_default) return;  // the default fills what old code omits
   }
-  report.add("sets NOT NULL on " + part_of(action) + ", which old code may still leave empty",
+  report.add("sets NOT NULL on " + part_of(action) + ", which old code may still leave NULL",
              "post_deploy: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
                  " SET NOT NULL;");
 }
@@ -19,13 +19,13 @@ void check_set_not_null(const Action& action, const Subject& subject, Report& re
 
 const Rule kSetNotNull{
     .id = "set-not-null",
-    .title = "NOT NULL on a column that old code leaves empty",
+    .title = "NOT NULL on a column that old code may leave NULL",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers = "SET NOT NULL before the deployment.",
-    .why = "Old code may write NULL into the column, or leave it out, and fails.",
+    .why = "Old code may write NULL to the column or omit it, and those writes fail.",
     .safe = R"sql(-- post_deploy, in steps that do not scan under a lock
 ALTER TABLE orders ADD CONSTRAINT orders_note_present CHECK (note IS NOT NULL) NOT VALID;
 ALTER TABLE orders VALIDATE CONSTRAINT orders_note_present;

@@ -1,12 +1,12 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
-// A constraint that these files have not added, validated shortly before and dropped shortly after: it is the proof.
+// An unknown constraint that is validated shortly before and dropped shortly after is assumed to prove NOT NULL.
 bool is_proved_by_another(const Action& action, const Subject& subject) {
   constexpr std::size_t kNear = 8;  // statements
   const std::span<const Meaning> all = subject.meanings;
@@ -36,9 +36,9 @@ void check_set_not_null_scan(const Action& action, const Subject& subject, Repor
   if (subject.server >= 12 && is_proved_by_another(action, subject)) return;
   const std::string table = "ALTER TABLE " + sql_name(action.object);
   const std::string name = sql_name(action.object.name + "_" + action.part + "_present");
-  report.add("sets NOT NULL on " + part_of(action) + " and reads the table while everything waits",
+  report.add("sets NOT NULL on " + part_of(action) + " and reads the table while blocking reads and writes",
              table + " ADD CONSTRAINT " + name + " CHECK (" + sql_name(action.part) +
-                 " IS NOT NULL) NOT VALID;\n-- then, each in a transaction of its own\n" + table +
+                 " IS NOT NULL) NOT VALID;\n-- then, each in a separate transaction\n" + table +
                  " VALIDATE CONSTRAINT " + name + ";\n" + table + " ALTER COLUMN " + sql_name(action.part) +
                  " SET NOT NULL;\n" + table + " DROP CONSTRAINT " + name + ";");
 }
@@ -48,16 +48,16 @@ void check_set_not_null_scan(const Action& action, const Subject& subject, Repor
 const Rule kSetNotNullScan{
     .id = "set-not-null-scan",
     .aliases = {"adding-not-nullable-field", "adding-not-null-field"},
-    .title = "SET NOT NULL reads the table while everything waits",
+    .title = "SET NOT NULL scans the table and blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "SET NOT NULL on a column that no valid CHECK (column IS NOT NULL) covers.",
     .why =
-        "It takes an ACCESS EXCLUSIVE lock and reads the whole table while it holds it. With a valid CHECK, PostgreSQL "
-        "12 and later skip the scan.",
+        "PostgreSQL scans the whole table under an ACCESS EXCLUSIVE lock. With a valid CHECK, version 12 and later "
+        "skip the scan.",
     .safe = R"sql(ALTER TABLE orders ADD CONSTRAINT present CHECK (note IS NOT NULL) NOT VALID;
--- in a transaction of its own
+-- in a separate transaction
 ALTER TABLE orders VALIDATE CONSTRAINT present;
 -- and then
 ALTER TABLE orders ALTER COLUMN note SET NOT NULL;

@@ -1,12 +1,13 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_set_tablespace(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kAlterOther || action.note != "SET TABLESPACE") return;
-  report.add("moves " + describe(action.object) + " to another tablespace, copying all of it while everything waits");
+  if (action.kind != ActionKind::kAlterOther || action.detail != ActionDetail::kSetTablespace) return;
+  report.add("moves " + describe(action.object) +
+             " to another tablespace, copying all of it while blocking reads and writes");
 }
 
 }  // namespace
@@ -19,7 +20,7 @@ const Rule kSetTablespace{
     .tables = Tables::kFilled,
     .triggers = "SET TABLESPACE on a table or an index in use.",
     .why = "The whole table is copied under an ACCESS EXCLUSIVE lock.",
-    .safe = "Use an extension that does it beside running code (pg_repack), outside of migrations.",
+    .safe = "Use an extension that works online, such as pg_repack, outside migrations.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .rewrites = true},
     .fires = {{.sql = "ALTER TABLE orders SET TABLESPACE fast"}},
     .silent = {{.sql = "ALTER TABLE orders ALTER COLUMN note SET STATISTICS 500"}},

@@ -1,21 +1,21 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 const Rule kStageAmbiguous{
     .id = "stage-ambiguous",
-    .title = "A migration without one stage",
+    .title = "A migration whose stage cannot be inferred",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .sqlite = true,
     .triggers =
-        "Its statements belong to both stages, or to none that can be told (a backfill, TRUNCATE, code that builds its "
-        "statements, a view or function that is dropped and created anew).",
+        "The statements belong to both stages, or their stage cannot be inferred (a backfill, TRUNCATE, dynamic SQL, "
+        "or a view or function that is dropped and recreated).",
     .why =
-        "`syzygy migrate --pre-deploy` stops at it and asks: run before the deployment it could break old code, run "
-        "after it new code.",
-    .safe = R"sql(-- two migrations (syzygy split --organize), or, where you know better:
+        "`syzygy migrate --pre-deploy` refuses to run it: before the deployment it could break old code, and after it "
+        "new code.",
+    .safe = R"sql(-- two migrations (syzygy split --organize), or set the stage explicitly:
 -- syzygy:stage post_deploy)sql",
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text;
 ALTER TABLE orders DROP COLUMN note)sql"},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -22,8 +22,8 @@ const Rule kTimestampWithoutZone{
     .tables = Tables::kAny,
     .triggers = "A column of type timestamp.",
     .why =
-        "It holds a wall clock without saying whose: two sessions with different TimeZone mean different moments by "
-        "it.",
+        "It stores a local time without its zone, so sessions with different TimeZone settings read it as different "
+        "instants.",
     .safe = "timestamptz",
     .fires = {{.sql = "CREATE TABLE parcels (sent timestamp)"}},
     .silent = {{.sql = "CREATE TABLE parcels (sent timestamptz, day date)"}},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -15,7 +15,7 @@ void check_transaction_control(const Action& action, const Subject& subject, Rep
   const bool wrapped = last > 0 && wraps(subject.meanings.front(), ActionKind::kBegin) &&
                        wraps(subject.meanings.back(), ActionKind::kCommit);
   if (wrapped && (subject.index == 0 || subject.index == last)) return;
-  report.add(action.note + " in a migration that runs in one transaction");
+  report.add(describe_detail(action) + " in a migration that runs in one transaction");
 }
 
 }  // namespace
@@ -23,18 +23,18 @@ void check_transaction_control(const Action& action, const Subject& subject, Rep
 const Rule kTransactionControl{
     .id = "transaction-control",
     .aliases = {"transaction-nesting"},
-    .title = "BEGIN or COMMIT in a migration that is a transaction",
+    .title = "BEGIN or COMMIT in a migration that already runs in a transaction",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .sqlite = true,
     .triggers =
-        "BEGIN, COMMIT or ROLLBACK in a migration that runs in one transaction, unless the whole file stands between a "
-        "plain BEGIN and COMMIT.",
+        "BEGIN, COMMIT or ROLLBACK in a migration that runs in one transaction, unless a plain BEGIN and COMMIT "
+        "enclose the whole file.",
     .why =
-        "A COMMIT ends the transaction that guards the migration: what failed afterwards would leave it half applied "
-        "and not in the history.",
-    .safe = "Remove it (each migration is a transaction already), or write -- syzygy:no-transaction.",
+        "A COMMIT ends the transaction that protects the migration. A later failure would leave it partly applied and "
+        "missing from the history.",
+    .safe = "Remove it (each migration already runs in a transaction), or write -- syzygy:no-transaction.",
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN a int;
 COMMIT;
 ALTER TABLE orders ADD COLUMN b int)sql",

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -19,9 +19,9 @@ const Rule kTruncate{
     .severity = Severity::kError,
     .triggers = "TRUNCATE of a table in use.",
     .why =
-        "Its rows are gone for old and new code, it takes an ACCESS EXCLUSIVE lock, and with CASCADE every table that "
-        "references it is emptied, too.",
-    .safe = "Delete what is meant, in batches: DELETE FROM orders WHERE id BETWEEN 1 AND 10000;",
+        "The rows are lost for both old and new code. TRUNCATE takes an ACCESS EXCLUSIVE lock, and with CASCADE it "
+        "also empties every referencing table.",
+    .safe = "Delete the intended rows in batches: DELETE FROM orders WHERE id BETWEEN 1 AND 10000;",
     .fires = {{.sql = "TRUNCATE orders", .seen = "SELECT count(*) = 0 FROM orders"},
               {.sql = "TRUNCATE customers CASCADE", .seen = "SELECT count(*) = 0 FROM customers"}},
     .silent = {{.sql = "CREATE TABLE parcels (id bigint); TRUNCATE parcels"},

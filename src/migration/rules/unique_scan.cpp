@@ -1,6 +1,6 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/partitioned.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -9,18 +9,17 @@ void check_unique_scan(const Action& action, const Subject& subject, Report& rep
   const bool adds_column = action.kind == ActionKind::kAddColumn && action.constraint == ConstraintKind::kUnique;
   if (!adds_column && (!adds(action, ConstraintKind::kUnique) || !action.using_index.empty())) return;
   const bool parted = partitioned_table(action, subject) != nullptr;
-  if (parted && (adds_column || on_only(subject))) return;  // is refused; reads nothing
+  if (parted && (adds_column || on_only(subject))) return;  // rejected, or scans nothing
   if (adds_column) {
     const std::string table = sql_name(action.object);
     const std::string column = sql_name(action.part);
-    report.add(
-        "adds " + part_of(action) + ", UNIQUE, and builds its index while everything waits",
-        "ALTER TABLE " + table + " ADD COLUMN " + column + " " + action.type +
-            ";\n-- then, in a migration of its own\n-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " +
-            sql_name(action.object.name + "_" + action.part + "_key") + " ON " + table + " (" + column + ");");
+    report.add("adds " + part_of(action) + ", UNIQUE, and builds its index while blocking reads and writes",
+               "ALTER TABLE " + table + " ADD COLUMN " + column + " " + action.type +
+                   ";\n-- then, in a separate migration\n-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " +
+                   sql_name(action.object.name + "_" + action.part + "_key") + " ON " + table + " (" + column + ");");
     return;
   }
-  report.add("adds UNIQUE to " + describe(action.object) + " and builds its index while everything waits",
+  report.add("adds UNIQUE to " + describe(action.object) + " and builds its index while blocking reads and writes",
              parted ? key_by_partitions(action, "UNIQUE") : with_index_before(action, subject, "UNIQUE"));
 }
 
@@ -29,14 +28,12 @@ void check_unique_scan(const Action& action, const Subject& subject, Report& rep
 const Rule kUniqueScan{
     .id = "unique-scan",
     .aliases = {"disallowed-unique-constraint"},
-    .title = "A UNIQUE constraint builds its index while everything waits",
+    .title = "Adding a UNIQUE constraint builds an index and blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "ADD UNIQUE without USING INDEX, or ADD COLUMN ... UNIQUE, on a table in use.",
-    .why =
-        "It takes an ACCESS EXCLUSIVE lock and builds an index from the whole table while it holds it: not even a "
-        "SELECT gets through.",
+    .why = "PostgreSQL builds an index on the whole table under an ACCESS EXCLUSIVE lock, which blocks even SELECT.",
     .safe = R"sql(CREATE UNIQUE INDEX CONCURRENTLY orders_both ON orders (id, number);  -- outside a transaction
 ALTER TABLE orders ADD CONSTRAINT orders_both UNIQUE USING INDEX orders_both;)sql",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -19,7 +19,9 @@ const Rule kUnnamedConstraint{
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
     .triggers = "ADD CONSTRAINT, or a constraint of a new table, without a name.",
-    .why = "The server chooses one, which may differ between databases; dropping it later needs it.",
+    .why =
+        "The server generates a name, which may differ between databases, and you need it to drop the constraint "
+        "later.",
     .safe = "ADD CONSTRAINT orders_note_short CHECK (...)",
     .fires = {{.sql = "ALTER TABLE orders ADD CHECK (total >= 0) NOT VALID"}},
     .silent = {{.sql = "ALTER TABLE orders ADD CONSTRAINT c CHECK (total >= 0) NOT VALID"}},

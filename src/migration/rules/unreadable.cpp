@@ -1,20 +1,20 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 const Rule kUnreadable{
     .id = "unreadable",
-    .title = "A file that is no migration",
+    .title = "A file that cannot be read as a migration",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .sqlite = true,
     .triggers =
-        "A name without a number, a number that another file has, a marker that is none; a string, comment, "
-        "parenthesis or body that never ends, a command of psql or of the sqlite3 shell, COPY FROM STDIN. A migration "
-        "in another language is a note: it is not looked into.",
-    .why = "Neither a server nor this linter can read it; `syzygy migrate` refuses it.",
-    .safe = "Mend it where the message points.",
+        "A file name without a number, a duplicate number, or an invalid marker; an unterminated string, comment, "
+        "parenthesis or body; a psql or sqlite3 shell command; COPY FROM STDIN. A migration in another language is "
+        "only a note, and is not checked.",
+    .why = "The file cannot be analysed, and `syzygy migrate` refuses to run it.",
+    .safe = "Fix the problem that the message describes.",
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN a text DEFAULT 'x;
 SELECT 1)sql"},
               {.sql = "\\connect shop"}},

@@ -10,8 +10,9 @@ const Rule kUnusedIgnore{
     .tables = Tables::kAny,
     .sqlite = true,
     .triggers =
-        "-- syzygy:ignore of a rule that finds nothing there. Not told with --database, which keeps rules quiet.",
-    .why = "It would hide the next finding at this place, which nobody has looked at.",
+        "-- syzygy:ignore for a rule that has no finding there. It is not reported with --database, because the "
+        "catalog can suppress findings.",
+    .why = "It would hide a future finding at this location before anyone has reviewed it.",
     .safe = "Remove the line, or move it to the statement it is for.",
     .fires = {{.sql = R"sql(-- syzygy:ignore create-index because the table is small
 CREATE TABLE parcels (id bigint))sql"},

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/sql/generated/legacy_swap.h"
 
 namespace syzygy {

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -20,9 +20,9 @@ const Rule kUpdateEverything{
     .sqlite = true,
     .triggers = "UPDATE without WHERE on a table in use.",
     .why =
-        "It locks every row until the transaction ends, writes the table a second time, and cannot be stopped half-way "
-        "and gone on with.",
-    .safe = R"sql(-- in batches, each in a transaction of its own
+        "It locks every row until the transaction ends, writes a second copy of the table, and cannot be interrupted "
+        "and resumed.",
+    .safe = R"sql(-- in batches, each in a separate transaction
 UPDATE orders SET note = 'x' WHERE id BETWEEN 1 AND 10000 AND note IS NULL;)sql",
     .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},
     .fires = {{.sql = "UPDATE orders SET note = 'x'"}},

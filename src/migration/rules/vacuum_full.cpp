@@ -1,29 +1,29 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
 
 void check_vacuum_full(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kMaintenance || action.note != "VACUUM FULL") return;
-  report.add("VACUUM FULL writes " +
+  if (action.kind != ActionKind::kMaintenance || action.detail != ActionDetail::kVacuumFull) return;
+  report.add("VACUUM FULL rewrites " +
              (action.object.name.empty() ? std::string("every table") : describe(action.object)) +
-             " anew while everything waits");
+             " and blocks reads and writes until it finishes");
 }
 
 }  // namespace
 
 const Rule kVacuumFull{
     .id = "vacuum-full",
-    .title = "VACUUM FULL rewrites the table while everything waits",
+    .title = "VACUUM FULL rewrites the table and blocks reads and writes",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers = "VACUUM FULL.",
     .why =
-        "It writes the table and its indexes anew under an ACCESS EXCLUSIVE lock. A plain VACUUM runs beside "
-        "everything.",
-    .safe = "VACUUM orders;  -- or an extension that does it beside running code (pg_repack)",
+        "It rewrites the table and its indexes under an ACCESS EXCLUSIVE lock. A plain VACUUM blocks neither reads nor "
+        "writes.",
+    .safe = "VACUUM orders;  -- or an extension that works online, such as pg_repack",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true, .rewrites = true},
     .fires = {{.sql = R"sql(-- syzygy:no-transaction
 VACUUM FULL orders)sql"}},

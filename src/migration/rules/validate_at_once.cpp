@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -7,8 +7,8 @@ namespace {
 void check_validate_at_once(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kValidateConstraint || !subject.in_transaction) return;
   if (!subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)) return;
-  report.add("validates " + part_of(action, "constraint") + " while the lock that adding it took is still held",
-             "in a migration of its own: ALTER TABLE " + sql_name(action.object) + " VALIDATE CONSTRAINT " +
+  report.add("validates " + part_of(action, "constraint") + " while still holding the lock taken to add it",
+             "in a separate migration: ALTER TABLE " + sql_name(action.object) + " VALIDATE CONSTRAINT " +
                  sql_name(action.part) + ";");
 }
 
@@ -22,8 +22,8 @@ const Rule kValidateAtOnce{
     .tables = Tables::kFilled,
     .triggers = "VALIDATE CONSTRAINT in the same transaction as the ADD CONSTRAINT ... NOT VALID.",
     .why =
-        "The lock that adding took is held until the transaction ends, so the scan that NOT VALID put off happens "
-        "under it after all.",
+        "The lock from ADD CONSTRAINT is held until the transaction ends, so the scan that NOT VALID deferred still "
+        "runs under it.",
     .safe = "Put VALIDATE CONSTRAINT into the next migration.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD CONSTRAINT short CHECK (length(note) < 50) NOT VALID;

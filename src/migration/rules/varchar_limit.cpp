@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 
 namespace syzygy {
 namespace {
@@ -7,7 +7,7 @@ namespace {
 void check_varchar_limit(const Action& action, const Subject&, Report& report) {
   if ((action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAlterColumnType) &&
       action.type.starts_with("varchar("))
-    report.add(part_of(action) + " is " + action.type + "; text with a CHECK changes more easily");
+    report.add(part_of(action) + " is " + action.type + "; text with a CHECK is easier to change");
 }
 
 }  // namespace
@@ -20,8 +20,8 @@ const Rule kVarcharLimit{
     .severity = Severity::kWarning,
     .tables = Tables::kAny,
     .triggers = "A column of type varchar(n).",
-    .why = "Shrinking the limit later checks all rows; a CHECK can be added NOT VALID.",
-    .safe = "text, with a CHECK of its length where it matters",
+    .why = "Lowering the limit later checks every row under a lock, whereas a CHECK can be added NOT VALID.",
+    .safe = "text, with a CHECK on its length if needed",
     .fires = {{.sql = "CREATE TABLE parcels (code varchar(3))"}},
     .silent = {{.sql = "CREATE TABLE parcels (code text)"}},
     .check = check_varchar_limit,

@@ -1,5 +1,5 @@
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
 #include "migration/sql/builtins.h"
 
 namespace syzygy {
@@ -12,7 +12,7 @@ DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
   return set != nullptr ? set->front().default_kind : DefaultKind::kNone;
 }
 
-// Every function of the statement gives one value for all rows, by the word of the server or of its own definition.
+// Whether every function in the statement is stable or immutable, according to pg_proc or its own definition.
 bool calls_only_stable(const Subject& subject) {
   bool own = false;
   for (const ObjectName& name : subject.meanings[subject.index].names) {
@@ -37,10 +37,10 @@ void check_volatile_default(const Action& action, const Subject& subject, Report
   const std::string column = sql_name(action.part);
   report.add("adds " + part_of(action) + " with a default that is computed for each row" +
                  (kind == DefaultKind::kFunction ? " (assumed of a function that is not known)" : "") +
-                 ", which writes the table anew while everything waits",
+                 ", which rewrites the table while blocking reads and writes",
              table + " ADD COLUMN " + column + " " + action.type +
                  (of_domain != DefaultKind::kNone ? " DEFAULT NULL" : "") + ";\n" + table + " ALTER COLUMN " + column +
-                 " SET DEFAULT ...;\n-- then fill the rows that are there in batches");
+                 " SET DEFAULT ...;\n-- then backfill the existing rows in batches");
 }
 
 }  // namespace
@@ -48,16 +48,16 @@ void check_volatile_default(const Action& action, const Subject& subject, Report
 const Rule kVolatileDefault{
     .id = "volatile-default",
     .aliases = {"adding-field-with-default"},
-    .title = "A default that differs from row to row writes the whole table anew",
+    .title = "Adding a column with a volatile default rewrites the table",
     .group = HazardGroup::kRewrites,
     .severity = Severity::kError,
     .tables = Tables::kFilled,
     .triggers =
-        "ADD COLUMN with a DEFAULT that calls a volatile function (random(), gen_random_uuid(), clock_timestamp(), "
-        "nextval(), or a function that is not known), its own or its domain's. Before PostgreSQL 11 any default.",
+        "ADD COLUMN with a DEFAULT, its own or its domain's, that calls a volatile or unknown function, such as "
+        "random(), gen_random_uuid(), clock_timestamp() or nextval(). Before PostgreSQL 11, any default.",
     .why =
-        "The value has to be computed for each row: the table is written anew under an ACCESS EXCLUSIVE lock. A "
-        "constant, or now(), is kept once for all rows.",
+        "PostgreSQL computes the value for each row, which rewrites the table under an ACCESS EXCLUSIVE lock. A "
+        "constant or now() is stored once for all rows.",
     .safe = R"sql(ALTER TABLE orders ADD COLUMN token uuid;
 ALTER TABLE orders ALTER COLUMN token SET DEFAULT gen_random_uuid();
 -- then in batches

@@ -1,21 +1,21 @@
 #include <algorithm>
 
+#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/words.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy {
 namespace {
 
-// Reads rows of a table that was there before: more of them than one for each key.
+// Whether the action reads more than single rows by key from an existing table.
 bool reads_much(const Action& action, const Subject& subject) {
   if (!action.reads_rows) return false;
-  const bool of_itself = action.kind == ActionKind::kInsert && action.note == kReadsItself;
+  const bool of_itself = action.kind == ActionKind::kInsert && action.detail == ActionDetail::kInsertsFromItself;
   const auto is_large = [&](const ObjectName& name) {
     return is_relation(name.kind) && !is_of_catalogue(name) && !subject.is_new(name) &&
            !subject.schema.is_small(name) && !subject.schema.finds_one(name, action.found_by);
   };
-  if (action.note == kReadsInBody) {  // a variable looks like a column there: a WHERE beside a key is taken to use it
+  if (action.detail ==
+      ActionDetail::kReadInBody) {  // variables look like columns there, so assume that a WHERE uses the key
     const bool keyed =
         std::ranges::count(action.columns, "where") > 0 && subject.schema.finds_one(action.object, action.columns);
     return !keyed && is_large(action.object);
@@ -28,7 +28,7 @@ bool reads_much(const Action& action, const Subject& subject) {
   });
 }
 
-// A foreign key locks what it refers to while it checks rows, also those that were just copied into a new table.
+// A foreign key locks the referenced table while it checks rows, including rows just copied into a new table.
 bool checks_copied_rows(const Action& action, const Subject& subject) {
   if (!adds(action, ConstraintKind::kForeignKey) || action.not_valid) return false;
   if (!subject.is_new(action.object) || subject.is_new(action.other)) return false;
@@ -36,13 +36,13 @@ bool checks_copied_rows(const Action& action, const Subject& subject) {
          subject.done.find(ActionKind::kCreate, action.object, "") != nullptr;
 }
 
-// What takes long, in words; empty: nothing does.
+// A description of the slow work; empty if there is none.
 std::string work_of(const Action& action, const Subject& subject) {
   const bool weaker = subject.held != LockMode::kAccessExclusive;
   switch (action.kind) {
     case ActionKind::kCreate:
       if (action.object.kind == ObjectKind::kIndex) {  // CONCURRENTLY is refused there anyway
-        // Behind another index it is told as that one is.
+        // After another index build, create-index already reports it.
         const bool more_of_it = subject.held == LockMode::kShare;
         return action.concurrently || more_of_it || subject.is_new(action.on) ? "" : "builds an index";
       }
@@ -61,13 +61,13 @@ std::string work_of(const Action& action, const Subject& subject) {
       if (const auto* known = subject.schema.constraint(action.object, action.part); known != nullptr && known->valid) {
         return "";
       }
-      // Else validate-at-once tells it.
+      // Otherwise validate-at-once reports it.
       return weaker && subject.in_transaction &&
                      subject.done.in_transaction(ActionKind::kAddConstraint, action.object, action.part)
                  ? ""
                  : "validates a constraint";
     case ActionKind::kMaintenance:
-      return action.note == "REFRESH MATERIALIZED VIEW" ? "refreshes " + describe(action.object) : "";
+      return action.detail == ActionDetail::kRefresh ? "refreshes " + describe(action.object) : "";
     default:
       return "";
   }
@@ -76,7 +76,7 @@ std::string work_of(const Action& action, const Subject& subject) {
 void check_work_under_lock(const Action& action, const Subject& subject, Report& report) {
   if (checks_copied_rows(action, subject)) {
     return report.add("checks the rows that were copied into " + describe(action.object) +
-                          " while it keeps writes out of " + describe(action.other),
+                          " while blocking writes to the referenced " + describe(action.other),
                       in_body(subject)
                           ? ""
                           : not_valid_text(action, subject, action.part.empty() ? servers_name(action) : action.part));
@@ -87,7 +87,7 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
   const Place since = subject.statements[subject.held_since].place;
   report.add(
       work + " while line " + std::to_string(since.line) +
-      (subject.held == LockMode::kAccessExclusive ? " still keeps everybody out of " : " still keeps writes out of ") +
+      (subject.held == LockMode::kAccessExclusive ? " still blocks reads and writes of " : " still blocks writes to ") +
       (subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on));
 }
 
@@ -96,20 +96,18 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
 const Rule kWorkUnderLock{
     .id = "work-under-lock",
     .aliases = {"CREATE_INDEX_EXCLUSIVE"},
-    .title = "Slow work while a lock keeps others out",
+    .title = "Slow work while holding a blocking lock",
     .group = HazardGroup::kBlocks,
     .severity = Severity::kError,
     .tables = Tables::kAny,
     .triggers =
         "A statement that reads or writes many rows (index build, UPDATE, DELETE, INSERT ... SELECT, CREATE TABLE ... "
-        "AS, "
-        "SELECT, validation) after one that took a lock on a table in use against writes or against everything, in the "
-        "same transaction. A foreign key locks the table that it refers to as well. Rows that constants find by a key "
-        "are no slow work.",
+        "AS, SELECT, validation) follows one that blocks writes to a table in use, in the same transaction. A foreign "
+        "key also locks the referenced table. Looking up rows by a constant key does not count.",
     .why =
-        "The lock is held until the transaction ends: no write of that table gets through while the work goes on, and "
-        "under ACCESS EXCLUSIVE not even a SELECT.",
-    .safe = "Put the statements that lock into a short migration of their own, and the work into another.",
+        "The lock is held until the transaction ends, so writes to that table are blocked throughout the slow "
+        "statement. ACCESS EXCLUSIVE also blocks reads.",
+    .safe = "Put the locking statements in a short migration, and the slow work in another.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text;
 UPDATE orders SET channel = 'web')sql",

@@ -1,11 +1,10 @@
-// What happens to the schema, statement by statement.
+// Applies actions to the schema.
 #include <algorithm>
 #include <array>
 #include <iterator>
 
 #include "migration/schema/schema.h"
 #include "migration/sql/conditions.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy {
 namespace {
@@ -81,7 +80,7 @@ void Schema::apply(const Meaning& meaning) {
     if (body == nullptr) {
       apply(*action);
     } else {
-      for (const Action& inner : std::vector(*body)) apply(inner);  // which may define that routine anew
+      for (const Action& inner : std::vector(*body)) apply(inner);  // copied: it may redefine the routine
     }
   }
   note_readers(meaning);
@@ -130,8 +129,8 @@ void Schema::apply(const Action& action) {
       }
       return drop(action.object);
     case ActionKind::kAttachPartition: {
-      // However new a table is: the rows of one that is put below it are not.
-      const bool inherits = action.note == "INHERIT";
+      // Even a new table has existing rows once another table is attached to it.
+      const bool inherits = action.detail == ActionDetail::kInherit;
       if (inherits) touch(action.object).whole = false;
       if (inherits) touch(action.other).children.push_back(action.object);
       if (!inherits && action.object.kind == ObjectKind::kTable)
@@ -143,7 +142,7 @@ void Schema::apply(const Action& action) {
       return;
     }
     case ActionKind::kDetachPartition:
-      if (action.note == "NO INHERIT") {
+      if (action.detail == ActionDetail::kNoInherit) {
         std::erase_if(touch(action.other).children,
                       [&](const ObjectName& child) { return same_object(child, action.object); });
       } else {
@@ -156,7 +155,7 @@ void Schema::apply(const Action& action) {
       return rename(action);
     case ActionKind::kOpaque:
     case ActionKind::kUnknown:
-      // Of a rule, or of triggers that are turned off, it is known whose they are.
+      // A rule, or disabling triggers, affects only a known table.
       if (action.on.name.empty() && action.object.kind != ObjectKind::kTable) assume_anything();
       return;
     case ActionKind::kRestrict:
@@ -175,7 +174,7 @@ void Schema::create(const Action& action) {
   const ObjectName& object = action.object;
   if (object.name.empty()) {
     if (object.kind != ObjectKind::kIndex) return;
-    // Under the name that the server gives it; that of an expression is not guessed.
+    // Use the name that the server would generate. Names of expression indexes are not guessed.
     std::vector<std::string_view> words{action.on.name};
     words.insert(words.end(), action.columns.begin(), action.columns.end());
     words.emplace_back("idx");
@@ -193,7 +192,7 @@ void Schema::create(const Action& action) {
   known.perhaps = action.if_exists || action.kind == ActionKind::kReplace;
   if (const auto found = objects_.find(key); found != objects_.end() && !found->second.gone) {
     Known& old = found->second;
-    if (routine && std::ranges::find(old.parts, action.type) == old.parts.end()) {  // one more of that name
+    if (routine && std::ranges::find(old.parts, action.type) == old.parts.end()) {  // an overload
       old.parts.push_back(action.type);
       old.stable = known.stable;
       old.type = action.type;
@@ -299,21 +298,22 @@ void Schema::create_table(const Action& action) {
   table.name = action.object;
   table.partitioned = action.new_name == "PARTITION BY";
   if (table.partitioned) table.placed_by = action.computed_from;
-  table.whole = action.note != "AS";
+  table.whole = action.detail != ActionDetail::kAsQuery;
   if (!action.other.name.empty()) {
     unnamed_indexes_ = true;
     const KnownTable* like = this->table(action.other);
-    table.whole = like != nullptr && action.note != "INHERITS";  // it has what any of its parents has, or gets later
+    table.whole = like != nullptr &&
+                  action.detail != ActionDetail::kInherits;  // it inherits any column that a parent has or gets later
     for (const auto& [name, column] : like != nullptr ? like->columns : decltype(like->columns)()) {
       KnownColumn copied = column;
       copied.since = copied.nullable_since = 0;
-      copied.has_default = copied.has_default && action.note != "LIKE";
+      copied.has_default = copied.has_default && action.detail != ActionDetail::kLike;
       table.add(std::move(copied));
     }
   }
   tables_.insert_or_assign(key_of(action.object), std::move(table));
-  if (action.note == "PARTITION OF") attach(action.object, action.other, action.default_partition);
-  if (action.note == "INHERITS") touch(action.other).children.push_back(action.object);
+  if (action.detail == ActionDetail::kPartitionOf) attach(action.object, action.other, action.default_partition);
+  if (action.detail == ActionDetail::kInherits) touch(action.other).children.push_back(action.object);
   for (const Action& part : action.parts) alter(part);
 }
 
@@ -350,7 +350,7 @@ void Schema::rename(const Action& action) {
   const std::string from = key_of(action.object);
   const std::string to = key_of(renamed);
   if (from == to) return;
-  if (renamed.kind == ObjectKind::kSchema) assume_anything();  // what stands in it is not followed
+  if (renamed.kind == ObjectKind::kSchema) assume_anything();  // its objects are not tracked
   revoked_.erase(from);
   Known moved{.kind = action.object.kind};
   if (const auto known = objects_.find(from); known != objects_.end()) {
@@ -393,7 +393,7 @@ void Schema::rename(const Action& action) {
   }
 }
 
-// Columns are of their type, whatever it is called.
+// Columns keep their type when it is renamed.
 void Schema::retype(const ObjectName& was, const ObjectName& is) {
   auto columns = typed_.extract(was.name);
   if (!columns) return;
@@ -418,7 +418,7 @@ void Schema::rename_part(const Action& action) {
   const auto found = tables_.find(key_of(action.object));
   if (found == tables_.end()) return;
   KnownTable& table = found->second;
-  if (action.note == "constraint") {
+  if (action.detail == ActionDetail::kConstraint) {
     const auto constraint = table.constraints.find(action.part);
     if (constraint == table.constraints.end()) return;
     KnownConstraint renamed = constraint->second;
@@ -465,7 +465,7 @@ void Schema::alter(const Action& action) {
 
 void Schema::note_rights(const Action& action) {
   const std::string key = key_of(action.on);
-  if (action.note == kRevokes) {
+  if (action.detail == ActionDetail::kRevoke) {
     for (const std::string& role : action.roles) revoked_[key].emplace(action.type, role);
   } else if (action.on.name.empty()) {  // to all of a schema
     revoked_.clear();
@@ -474,7 +474,7 @@ void Schema::note_rights(const Action& action) {
   }
 }
 
-// As a table of one column.
+// A domain is modelled as a table with one column.
 void Schema::alter_domain(const Action& action) {
   const ObjectName& domain = action.object;
   const bool defaults = action.kind == ActionKind::kSetDefault || action.kind == ActionKind::kDropDefault;
@@ -517,7 +517,7 @@ void Schema::alter_table(const Action& action) {
       KnownTable& table = touch(object);
       if (table.columns.contains(action.part)) {
         if (action.if_exists) return;
-        table.remove_column(action.part);  // by what could not be followed: else the statement would fail
+        table.remove_column(action.part);  // opaque code must have dropped it, or the statement would fail
       }
       KnownColumn added = column_of(action);
       added.since = migration_;
@@ -602,7 +602,7 @@ void Schema::alter_table(const Action& action) {
       if (known == nullptr || known->since != migration_) {
         table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
       }
-      // One that was added USING INDEX takes that along.
+      // Dropping a constraint that was added USING INDEX drops that index.
       if (const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, object.schema, action.part}) : nullptr;
           its != nullptr && its->unique && known->kind != ConstraintKind::kCheck &&
           known->kind != ConstraintKind::kForeignKey) {
@@ -620,7 +620,8 @@ void Schema::alter_table(const Action& action) {
       if (action.new_name == "FORCE") touch(object).forces_row_security = action.kind == ActionKind::kRestrict;
       return;
     case ActionKind::kInsert:
-      if (action.note == kSpellsRows && touch(object).seeded_in == 0) touch(object).seeded_in = migration_;
+      if (action.detail == ActionDetail::kInsertsValues && touch(object).seeded_in == 0)
+        touch(object).seeded_in = migration_;
       return;
     default:
       return;

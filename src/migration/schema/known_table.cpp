@@ -23,7 +23,7 @@ void KnownTable::add(KnownColumn added) {
 }
 
 void KnownTable::add(KnownConstraint constraint) {
-  // As the server does where the name that it makes up is taken.
+  // Add a suffix, as the server does when a generated name is taken.
   if (const std::string made = constraint.name; constraints.contains(made)) {
     for (int i = 1; constraints.contains(constraint.name) && i < 100; ++i) constraint.name = made + std::to_string(i);
   }

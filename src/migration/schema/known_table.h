@@ -1,4 +1,4 @@
-// known_table.h - what the schema knows of one table: its columns, constraints and indexes. Values.
+// known_table.h - value types for what is known about one table: its columns, constraints and indexes.
 #pragma once
 
 #include <cstddef>
@@ -24,21 +24,21 @@ struct KnownColumn {
   std::size_t since = 0;                      // the migration that added it; 0: the table came with it
   std::size_t nullable_since = 0;             // the migration that dropped its NOT NULL
   std::size_t default_since = 0;              // the migration that gave it a default, where it had none
-  bool perhaps = false;                       // added IF NOT EXISTS to a table of which not all is known
-  bool constant_default = false;              // it was added with one, and has that still
+  bool perhaps = false;                       // added IF NOT EXISTS to a partly known table
+  bool constant_default = false;              // it was added with one and still has it
   bool generated = false;                     // GENERATED ALWAYS AS (...)
   bool owns_sequence = false;                 // serial or identity
 };
 
 struct KnownConstraint {
-  std::string name = {};                        // where none was written, the one that the server chose
+  std::string name = {};                        // as written, or as the server generates it
   ConstraintKind kind = ConstraintKind::kNone;  // kNone: dropped, and never seen before
   std::vector<std::string> columns = {};
   std::string only_not_null = {};
   ObjectName other = {};
   bool valid = true;
   bool null_passes = false;
-  bool cascade = false;  // a foreign key whose rows follow those that they refer to
+  bool cascade = false;  // a foreign key with a referential action
   bool deferrable = false;
   std::string check = {};  // its condition, for implies()
   std::size_t since = 0;   // the migration that added it
@@ -61,15 +61,15 @@ struct KnownTable {
   std::map<std::string, KnownColumn, std::less<>> columns = {};
   std::map<std::string, KnownConstraint, std::less<>> constraints = {};
   bool partitioned = false;
-  std::vector<std::string> placed_by = {};  // of a partitioned table: its columns that say which partition
+  std::vector<std::string> placed_by = {};  // the partition key columns
   std::set<std::string> partitions = {};    // by key_of()
   std::string default_partition = {};       // one of them
   ObjectName parent = {};                   // of a partition
-  std::optional<std::int64_t> bytes = {};   // with its indexes; only the catalogue knows it
-  bool whole = true;                        // false: others created it, and only what migrations did to it is known
+  std::optional<std::int64_t> bytes = {};   // including indexes; only from the catalog
+  bool whole = true;                        // false: created elsewhere, so only later changes are known
   bool row_security = false;
   bool forces_row_security = false;
-  std::size_t seeded_in = 0;  // the first migration that spelled out rows of it
+  std::size_t seeded_in = 0;  // the first migration that inserted literal rows
 
   std::vector<ObjectName> children = {};  // tables that INHERIT from it; some may have been dropped since
   // Triggers that fire on UPDATE, by name: the columns of UPDATE OF, or none if every UPDATE fires it.
@@ -86,22 +86,22 @@ struct KnownTable {
   void note_dropped(KnownConstraint constraint, std::size_t migration);
   void count_index(const KnownIndex& index, int by);
 
-  // Kept by the functions above and by Schema.
+  // Maintained by the functions above and by Schema.
   std::map<std::string, std::set<std::string>, std::less<>> on_column = {};  // -> the constraints that name it
   struct Indexes {
     int all = 0;
-    int unique = 0;    // on nothing but this column
-    int computed = 0;  // with an expression or a WHERE: built anew whenever the type of one of their columns changes
-    // The keys of all that ever named the column: whoever reads them looks whether they still do.
+    int unique = 0;    // on this column alone
+    int computed = 0;  // expression or partial: rebuilt when a column's type changes
+    // The keys of all indexes that ever used the column. Callers must check that they still do.
     std::vector<std::string> keys = {};
   };
   std::map<std::string, Indexes, std::less<>> indexed = {};  // by column, or "" for an expression
-  // By the migration `dropped_in`; unique indexes, too.
+  // Constraints and unique indexes dropped by the migration `dropped_in`.
   std::map<std::string, KnownConstraint, std::less<>> dropped = {};
   std::size_t dropped_in = 0;
 };
 
-// In one of the maps of a table; nullptr: it is not there.
+// Looks up a key in one of a table's maps; nullptr if it is absent.
 template <class Map>
 auto look_up(Map& map, std::string_view key) -> decltype(&map.begin()->second) {
   const auto found = map.find(key);

@@ -5,7 +5,7 @@
 namespace syzygy {
 namespace {
 
-// The beginning of a name, whole characters only.
+// A prefix of the name, cut at a character boundary.
 std::string_view clipped(std::string_view name, std::size_t size) {
   if (size >= name.size()) return name;
   while (size > 0 && (static_cast<unsigned char>(name[size]) & 0xC0) == 0x80) --size;

@@ -1,4 +1,4 @@
-// replay.h - a migration's statements as what they do, and as what happens to the schema. Pure.
+// replay.h - analyses a migration's statements and applies them to a schema. Pure.
 #pragma once
 
 #include <string_view>
@@ -12,13 +12,13 @@
 
 namespace syzygy {
 
-// One for each statement, with names as qualify() leaves them. `before`: the schema as the migration finds it; `own`:
+// One meaning per statement, with names qualified. `before` is the schema before the migration; `own` is
 // Migration::schema.
 std::vector<Meaning> meanings_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
                                  std::string_view own = {});
 
-// A migration happens. Returns what it does, with names as qualify() leaves them. One that
-// cannot be read may have done anything, and returns nothing: its error is told to whoever applies it.
+// Applies a migration to the schema and returns its meanings, with names qualified. An unreadable migration may have
+// done anything and returns nothing; its error is reported when it is applied.
 std::vector<Meaning> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
                             std::string_view own = {});
 

@@ -1,4 +1,4 @@
-// What the schema is asked; changes.cpp has what happens to it.
+// Queries on the schema. changes.cpp has the updates.
 #include "migration/schema/schema.h"
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 namespace syzygy {
 namespace {
 
-constexpr std::size_t kLivedWithMax = 32;  // constraints that one is compared with
+constexpr std::size_t kLivedWithMax = 32;  // constraints compared with a new one
 
 bool belongs_to_table(ObjectKind kind) {
   return kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule;
@@ -157,7 +157,7 @@ const KnownConstraint* Schema::check_on(const ObjectName& name, std::string_view
 }
 
 std::string Schema::stored_as(std::string_view type) const {
-  constexpr int kDomainsMax = 16;  // of which each is made of the next
+  constexpr int kDomainsMax = 16;  // levels of nested domains
   std::string stored(type);
   for (int i = 0; i < kDomainsMax && !stored.ends_with("[]"); ++i) {
     const Known* known = find(key_of(type_named(stored)));
@@ -188,13 +188,13 @@ bool Schema::is_small(const ObjectName& name) const {
 }
 
 const std::vector<Action>* Schema::body_of(const ObjectName& routine) const {
-  if (routine.kind == ObjectKind::kDomain) {  // the code that it runs is its default: the action that set it
+  if (routine.kind == ObjectKind::kDomain) {  // a domain's body is the action that set its default
     const Known* domain = find(key_of(routine));
     return domain != nullptr && !domain->body.empty() ? &domain->body : nullptr;
   }
   const Known* known = routine.kind == ObjectKind::kFunction ? find(key_of(routine)) : nullptr;
-  // Of a routine's name, `parts` is what each of that name takes, and `type` which of them the body is of. Which of
-  // several a call means cannot be told.
+  // For a routine, `parts` lists the signatures of its overloads and `type` is that of the stored body. Calls to
+  // overloaded routines cannot be resolved.
   const bool alone = known != nullptr && known->parts.size() == 1 && known->parts.front() == known->type;
   return alone ? &known->body : nullptr;
 }
@@ -227,7 +227,7 @@ bool Schema::may_exist(const Action& dropped) const {
     return true;
   if (others_ != Others::kNothing || dropped.object.kind != ObjectKind::kPolicy) return may_exist(dropped.object);
   if (objects_.contains(key_of(dropped.object) + detail_of(dropped))) return true;
-  // Whose it is, is not followed through a new name of its own or of its table.
+  // Ownership is not tracked across a rename of the object or its table.
   const auto was_renamed = [&](const ObjectName& name) {
     const auto known = objects_.find(key_of(name));
     return known != objects_.end() && known->second.renamed_in != 0;
@@ -260,7 +260,7 @@ Use Schema::use_of(const ObjectName& object) const {
 }
 
 Use Schema::use_of(const Action& action) const {
-  if (action.on.kind == ObjectKind::kFunction) return use_of(key_of(action.on) + action.type);  // rights to it
+  if (action.on.kind == ObjectKind::kFunction) return use_of(key_of(action.on) + action.type);  // privileges on it
   return action.object.name.empty() ? Use::kInUse : use_of(key_of(action.object) + detail_of(action));
 }
 

@@ -1,9 +1,8 @@
-// schema.h - the database as the migrations so far make it, in the order of the directory; or as its catalogue has it.
+// schema.h - a model of the database, built from the migrations in directory order or from the catalog.
 //
-// The one knowledge of the schema: stages, plan, rules and split ask it, and so they cannot contradict each other.
-// Knowing nothing of a table is normal (another tool created it): then the pointers are null, and whoever asks assumes
-// the worst. Names mean what search_path.h says they mean. No question and no change takes longer the more is known.
-// A value; belongs to one thread.
+// Stages, plans, rules and split all use this model, so they cannot contradict each other. An unknown table is normal
+// (another tool created it): lookups return null, and callers assume the worst. Names are resolved as in search_path.h.
+// The cost of a query or update does not grow with the schema. A value type; not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -24,29 +23,29 @@
 
 namespace syzygy {
 
-// Who uses something, as far as the migration at hand tells.
+// Whether running code may use an object, from the current migration's point of view.
 enum class Use : std::uint8_t {
   kInUse,
-  kPerhapsNew,  // IF NOT EXISTS, OR REPLACE, of what no earlier migration made: it may have been there all the same
+  kPerhapsNew,  // first seen in IF NOT EXISTS or OR REPLACE, so it may have existed
   kNew,         // this migration created it
-  kTemporary,   // nobody but this session ever sees it
+  kTemporary,   // visible only to this session
 };
 
 class Schema {
  public:
-  // Begins a migration: what it creates is new until one of another plan or stage begins. `plan` tells the migrations
-  // that are applied together from those that are not; `stage` is nullopt where it is ambiguous.
+  // Starts a migration. Its objects count as new until a migration of another plan or stage starts. Migrations with the
+  // same `plan` are applied together; `stage` is nullopt if ambiguous.
   void begin_migration(std::size_t plan = 0, std::optional<Stage> stage = std::nullopt);
   void apply(const Meaning& meaning);
-  // One after the other, in_order(); and then what the statement as a whole says.
+  // Call apply() for each action in_order(), then note_readers() for the statement.
   void apply(const Action& action);
   void note_readers(const Meaning& meaning);
 
-  // What the catalogue says; replaces nothing that apply() learned.
+  // Adds objects from the catalog. Never replaces what apply() recorded.
   void add(KnownTable table);
   void add(KnownIndex index);
   void add_domain(const ObjectName& domain, std::string type, bool constrained);
-  // What may be there though no migration made it: by default nothing is.
+  // Declares which objects may exist without a migration creating them. By default, none do.
   void assume_anything() {
     others_ = Others::kAnything;
     revoked_.clear();
@@ -54,77 +53,77 @@ class Schema {
   [[nodiscard]] bool assumes_anything() const { return others_ == Others::kAnything; }
   void assume_all_tables_known() { others_ = Others::kNoTables; }
 
-  // Nullptr where it is not known how it was created; column() and constraint() know what was done to it since.
+  // Nullptr if the table's creation is unknown. column() and constraint() still know about later changes.
   [[nodiscard]] const KnownTable* table(const ObjectName& name) const;
   // Like table(), but also returns a table that is only partly known.
   [[nodiscard]] const KnownTable* find_table(const ObjectName& name) const;
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;
-  // The one of that name that went with its table or column.
+  // An index of that name that was dropped with its table or column.
   [[nodiscard]] const KnownIndex* former_index(const ObjectName& name) const;
-  // Those that migrations have put below the table; this takes as long as they are many.
+  // The partitions that migrations attached. Linear in their number.
   [[nodiscard]] std::vector<const KnownTable*> partitions_of(const ObjectName& table) const;
   [[nodiscard]] const KnownTable* default_partition_of(const ObjectName& table) const;
-  // The table has an index on the same columns as the one that is created, for the same rows and as unique.
+  // Whether the table has an index with the same columns, predicate and uniqueness as the one being created.
   [[nodiscard]] bool has_index_like(const KnownTable& table, const Action& created) const;
-  // An index, a key or a uniqueness is known to stand on the column, or on an expression that names it.
+  // Whether a known index or key uses the column, directly or in an expression.
   [[nodiscard]] bool is_indexed(const ObjectName& table, std::string_view column) const;
-  // An index on it that is built anew when its type changes, though nothing else is.
+  // Whether the column has an expression or partial index, which any type change rebuilds.
   [[nodiscard]] bool is_computed_with(const ObjectName& table, std::string_view column) const;
-  // Constants for these columns find no more than one row each.
+  // Whether constants for these columns match at most one row.
   [[nodiscard]] bool finds_one(const ObjectName& table, const std::vector<std::string>& by) const;
-  // A valid CHECK that names the column; nullptr: none is known.
+  // A valid CHECK that uses the column; nullptr if none is known.
   [[nodiscard]] const KnownConstraint* check_on(const ObjectName& table, std::string_view column) const;
-  // The type as its values are stored: of a domain the one that it is made of.
+  // The type's storage type: for a domain, its base type.
   [[nodiscard]] std::string stored_as(std::string_view type) const;
-  // A domain that checks its values; nothing known of a type means that it is none.
+  // Whether the type is a domain with constraints. False for unknown types.
   [[nodiscard]] bool is_constrained_domain(std::string_view type) const;
   // A valid CHECK (column IS NOT NULL).
   [[nodiscard]] bool is_proved_not_null(const ObjectName& table, std::string_view column) const;
   // Whether an INSERT may omit the column; nullopt if that is not known.
   [[nodiscard]] std::optional<bool> is_omittable(const ObjectName& table, std::string_view column) const;
-  // The catalogue says that the table is too small for a scan or a rewrite of it to matter.
+  // Whether the catalog reports the table as too small for a scan or rewrite to matter.
   [[nodiscard]] bool is_small(const ObjectName& table) const;
-  // What the body of a routine does, or the default of a domain; nullptr: no migration said it.
+  // The actions of a routine's body, or a domain's default; nullptr if no migration defines it.
   [[nodiscard]] const std::vector<Action>* body_of(const ObjectName& routine) const;
-  // The one routine of that name says STABLE or IMMUTABLE.
+  // Whether the routine has no overloads and is declared STABLE or IMMUTABLE.
   [[nodiscard]] bool is_stable(const ObjectName& routine) const;
-  // A REVOKE on a routine takes nothing that an earlier one has not taken.
+  // Whether earlier migrations already revoked everything that this REVOKE on a routine does.
   [[nodiscard]] bool is_revoked(const Action& revoke) const;
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
 
-  // Since it was created, a migration has granted rights to it by name; has given it a unique index.
+  // Whether a migration has granted privileges on the relation by name, or given it a unique index, since its creation.
   [[nodiscard]] bool is_granted(const ObjectName& relation) const;
   [[nodiscard]] bool is_keyed(const ObjectName& relation) const;
-  // What a view reads; nullptr: no migration said it.
+  // The relations that a view reads; nullptr if no migration defines it.
   [[nodiscard]] const std::vector<ObjectName>* read_by(const ObjectName& view) const;
 
-  // A migration so far made it, and none took it away.
+  // Whether a migration created the object and none has dropped it.
   [[nodiscard]] bool exists(const ObjectName& object) const;
-  [[nodiscard]] ObjectKind kind_of(const ObjectName& object) const;  // of a relation that exists; else as it says
-  // A DROP ... IF EXISTS of it may hit something.
+  [[nodiscard]] ObjectKind kind_of(const ObjectName& object) const;  // the actual kind if it exists; otherwise as given
+  // Whether DROP ... IF EXISTS may find the object.
   [[nodiscard]] bool may_exist(const ObjectName& object) const;
   [[nodiscard]] bool may_exist(const Action& dropped) const;  // a policy: on that table
-  // A relation that a migration has created without IF NOT EXISTS: it has no past that the directory does not tell.
+  // Whether a migration created the relation without IF NOT EXISTS, so that the directory has its whole history.
   [[nodiscard]] bool is_own(const ObjectName& relation) const;
 
-  // Nobody uses it yet: this migration created it, or one before it in the same plan and stage; or it is temporary.
+  // Whether no code uses the object yet: it is temporary, or was created in the current plan and stage.
   [[nodiscard]] bool is_new(const ObjectName& object) const;
-  // The same of this migration alone. A routine with what it takes, where `action` says that.
+  // The same for the current migration alone. A routine is identified by its signature if `action` has one.
   [[nodiscard]] Use use_of(const ObjectName& object) const;
   [[nodiscard]] Use use_of(const Action& action) const;
   [[nodiscard]] bool is_this_migration(std::size_t since) const { return since == migration_; }
-  // This migration has renamed something to that name; has replaced what is in use.
+  // Whether this migration renamed an object to that name, or replaced an object in use.
   [[nodiscard]] bool is_renamed(const ObjectName& object) const;
   [[nodiscard]] bool is_replaced(const ObjectName& object) const;
-  // This migration has added the column.
+  // Whether this migration added the column.
   [[nodiscard]] Use use_of_column(const ObjectName& table, std::string_view column) const;
-  // And old code, which does not name it, leaves it NULL.
+  // Whether it is also NULL in the rows that old code inserts.
   [[nodiscard]] bool starts_null(const ObjectName& table, std::string_view column) const;
-  // What old code lived with until now, among the table's constraints: they stand on one of the columns of this one, or
-  // this migration has dropped them. Where there are many, some of them; the one of its own name always.
+  // The table's constraints that old code has satisfied so far and that share a column with this one or were dropped by
+  // this migration. The result is capped, but always includes the one with the same name.
   [[nodiscard]] std::vector<const KnownConstraint*> lived_with(const Action& constraint) const;
 
   static constexpr std::int64_t kSmallBytes = 8 << 20;
@@ -146,20 +145,20 @@ class Schema {
     std::size_t replaced_in = 0;
     std::vector<Action> body = {};
     std::vector<std::string> parts = {};
-    std::string type = {};  // what a domain is made of
+    std::string type = {};  // a domain's base type
     std::vector<ObjectName> reads = {};
   };
 
-  // What tells things of one name apart, where the statement says it: what a routine takes, whose trigger it is.
+  // What distinguishes objects of the same name, if the statement has it: a routine's signature or a trigger's table.
   static std::string detail_of(const Action& action);
   [[nodiscard]] const Known* find(const std::string& key) const;
   [[nodiscard]] Use use_of(const std::string& key) const;
-  KnownTable& touch(const ObjectName& name);  // known from now on, if only in part
+  KnownTable& touch(const ObjectName& name);  // registers the table as at least partly known
   void create(const Action& action);
   void create_table(const Action& action);
   void create_index(const Action& action);
   void enter(KnownIndex index);
-  // Those that name the column are known no more, until they are entered again.
+  // Removes and returns the indexes that use the column. enter() restores them.
   std::vector<KnownIndex> take_indexes(KnownTable& table, const std::string& column);
   std::vector<KnownIndex> take_indexes(KnownTable& table);
   void lose(std::vector<KnownIndex> indexes);
@@ -172,33 +171,33 @@ class Schema {
   void note_rights(const Action& action);
   void note_trigger(const Action& action);
   void attach(const ObjectName& partition, const ObjectName& parent, bool as_default);
-  bool detach(KnownTable& partition);  // true: it was the default one
+  bool detach(KnownTable& partition);  // returns whether it was the default partition
   void retype(const ObjectName& was, const ObjectName& is);
   void note_type(const std::string& key, const KnownColumn& column);
 
-  std::unordered_map<std::string, Known> objects_;      // by key_of(); a routine also with what it takes
+  std::unordered_map<std::string, Known> objects_;      // by key_of(); routines also by signature
   std::unordered_map<std::string, KnownTable> tables_;  // and domains, for their constraints
   std::unordered_map<std::string, KnownIndex> indexes_;
   std::unordered_map<std::string, KnownIndex> former_indexes_;
-  // Columns of types that are not PostgreSQL's own: by the type's name -> table's key and column.
+  // Columns of user-defined types: type name -> table key and column.
   std::unordered_map<std::string, std::vector<std::pair<std::string, std::string>>> typed_;
   std::set<std::string, std::less<>> domains_;  // those with constraints
-  // By routine: what it takes, and a role that may not call it.
+  // By routine: the signatures and roles whose EXECUTE was revoked.
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
-  bool unnamed_indexes_ = false;  // there may be some whose names the server has chosen, and we have not guessed
+  bool unnamed_indexes_ = false;  // some indexes may have generated names that were not guessed
   Others others_ = Others::kNothing;
   std::size_t migration_ = 1;
   std::size_t plan_ = 0;
   std::optional<Stage> stage_;
 };
 
-// It takes something away from whoever uses the object, or changes it under them.
+// Whether the action removes or changes something that users of the object rely on.
 bool takes_away(const Action& action);
 
-// An ADD COLUMN whose column is NULL wherever nobody names it.
+// Whether an added column is NULL unless a statement sets it.
 bool starts_null(const Action& added);
-// Does what code writes that does not know the new columns keep this constraint (or unique index)? `is_null` says of a
-// column whether it is such a one.
+// Whether old code, which omits the new columns, always satisfies this constraint or unique index. `is_null` identifies
+// the new columns that it leaves NULL.
 bool holds_for_old_code(const Action& constraint, const std::function<bool(const std::string&)>& is_null);
 
 }  // namespace syzygy

@@ -38,7 +38,8 @@ class Path {
   }
 
   void qualify(Action& action) {
-    if (action.kind == ActionKind::kSession && (action.note == "search_path" || action.note == kResetsAll)) {
+    if (action.kind == ActionKind::kSession &&
+        (action.setting == "search_path" || action.detail == ActionDetail::kResetAll)) {
       if (action.part != kSetLocal) lasting_ = action.columns;
       return set(action.columns);
     }
@@ -51,7 +52,7 @@ class Path {
     look_for(action.other);
     const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
     if (!action.on.name.empty()) {
-      if (action.object.schema.empty()) action.object.schema = action.on.schema;  // stands where its table does
+      if (action.object.schema.empty()) action.object.schema = action.on.schema;  // it is in its table's schema
     } else if (creates) {
       create(action);
     } else {
@@ -68,7 +69,7 @@ class Path {
     }
   }
 
-  // It is found under its new name from now on.
+  // Records the object under its new name.
   void move(const Action& action) {
     ObjectName moved = action.object;
     if (action.kind == ActionKind::kRename) moved.name = action.new_name;
@@ -104,7 +105,7 @@ class Path {
     if (begins_) name.schema = own_;
   }
 
-  // Of a column: a type that migrations have made.
+  // Qualifies a column's type if a migration created it.
   void look_for_type(Action& action) const {
     if (action.kind != ActionKind::kAddColumn && action.kind != ActionKind::kAlterColumnType) return;
     const ObjectName type = type_named(action.type);
@@ -124,16 +125,16 @@ class Path {
 
   const Schema& before_;
   const std::string own_;
-  bool begins_ = false;                 // the path is still the one that the session begins with
+  bool begins_ = false;                 // the path is still the session's initial one
   std::vector<std::string> schemas_;    // empty: the default
-  std::vector<std::string> lasting_;    // as it was set, but not by SET LOCAL
+  std::vector<std::string> lasting_;    // ignoring SET LOCAL
   std::set<std::string> temporary_;     // tables
   std::set<std::string> until_commit_;  // of these
   std::set<std::string> made_;          // by this migration so far
 };
 
-// A statement that writes rows also does what the directory's own functions in it do. Which these are is known only
-// once names have their schemas; all others are taken to compute values.
+// A statement that writes rows also has the effects of the directory's own functions that it calls. These can be
+// identified only after names are qualified. Other functions are assumed to have no side effects.
 class OwnCalls {
  public:
   explicit OwnCalls(const Schema& before) : before_(before) {}
@@ -150,18 +151,19 @@ class OwnCalls {
       Action call;
       call.kind = ActionKind::kOpaque;
       call.object = name;
-      call.note = "calls the function " + name.name + ", and what it does cannot be told";
+      call.detail = ActionDetail::kCallsFunction;
       meaning.actions.push_back(std::move(call));
     }
   }
 
  private:
-  static constexpr int kCallsMax = 256;  // that are followed from one; beyond, it may change anything
+  static constexpr int kCallsMax = 256;  // followed per function; beyond that it may change anything
 
   static bool writes_rows(const Action& action) {
     if (action.kind == ActionKind::kCreate) {
-      const bool select_into = action.object.kind == ObjectKind::kTable && action.parts.empty() && action.note.empty();
-      return select_into || action.note == "AS";
+      const bool select_into =
+          action.object.kind == ObjectKind::kTable && action.parts.empty() && action.detail == ActionDetail::kNone;
+      return select_into || action.detail == ActionDetail::kAsQuery;
     }
     return action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
            action.kind == ActionKind::kDelete;
@@ -206,7 +208,7 @@ void qualify(Dialect dialect, std::vector<Meaning>& migration, const Schema& bef
   if (own == "public") own = {};
   const bool needed = !own.empty() || std::ranges::any_of(migration, [](const Meaning& meaning) {
     return std::ranges::any_of(meaning.actions, [](const Action& action) {
-      return action.temporary || (action.kind == ActionKind::kSession && action.note == "search_path");
+      return action.temporary || (action.kind == ActionKind::kSession && action.setting == "search_path");
     });
   });
   Path path(before, own);

@@ -1,9 +1,8 @@
-// search_path.h - the names of a migration as it means them: each with the schema in which it is looked for.
+// search_path.h - qualifies the names in a migration with the schemas that they resolve to.
 //
-// A file that sets search_path (or creates a temporary table) means other objects by the same names: CREATE gives a
-// thing to the first schema of the path, every other name is looked for in its order. What stays without a schema is
-// one of the default path, `public`. Each migration begins with that path, or, where its tool's settings name a schema,
-// with that one before `public`: then a name that nothing has made belongs there. Pure.
+// Setting search_path or creating a temporary table changes what names mean: CREATE uses the first schema of the path,
+// and other names are looked up in order. A name left unqualified is in `public`. Each migration starts with the
+// default path. If the tool's settings name a schema, it precedes `public`, and unknown names belong to it. Pure.
 #pragma once
 
 #include <string_view>
@@ -15,7 +14,7 @@
 
 namespace syzygy {
 
-// `before`: the schema as the migration finds it. `own`: Migration::schema.
+// `before` is the schema before the migration; `own` is Migration::schema.
 void qualify(Dialect dialect, std::vector<Meaning>& migration, const Schema& before, std::string_view own = {});
 
 }  // namespace syzygy

@@ -16,7 +16,7 @@ struct Type {
   std::optional<int> first;   // the length, or the precision
   std::optional<int> second;  // the scale
   bool array = false;
-  int least = 0;  // the least field that an interval keeps: 0 is the second, 5 the year
+  int least = 0;  // an interval's smallest field: 0 is second, 5 is year
 };
 
 std::string_view plain_name(std::string_view name) {
@@ -38,7 +38,7 @@ std::string_view plain_name(std::string_view name) {
        {"boolean", "bool"},
        {"real", "float4"},
        {"double precision", "float8"}}};
-  if (name.ends_with(".citext")) return "citext";  // wherever its extension was put
+  if (name.ends_with(".citext")) return "citext";  // in whichever schema the extension is
   const auto found = std::ranges::find(kSame, name, &std::pair<std::string_view, std::string_view>::first);
   return found != kSame.end() ? found->second : name;
 }
@@ -76,7 +76,7 @@ Type read(std::string_view spelled) {
 
 bool is_text(std::string_view name) { return name == "text" || name == "varchar"; }
 
-// How much of a kind of values a type holds; only within a kind does more hold less.
+// A type's family and capacity. Capacities are comparable only within a family.
 struct Rank {
   int kind = 0;
   int width = 0;
@@ -110,7 +110,7 @@ TypeChange type_change(std::string_view from_spelled, std::string_view to_spelle
   const Type from = read(from_spelled);
   const Type to = read(to_spelled);
   if (from_spelled.empty()) {
-    // A type that holds whatever a column can have held: text. All else may hold less.
+    // With the old type unknown, only these types are assumed to be wide enough.
     const bool wide = to.name == "text" || (to.name == "varchar" && !to.first) || to.name == "int8" ||
                       (to.name == "numeric" && !to.first) || to.name == "timestamptz" || to.name == "jsonb" ||
                       to.name == "inet" || (to.name == "varchar" && to.first);
@@ -131,7 +131,7 @@ TypeChange type_change(std::string_view from_spelled, std::string_view to_spelle
   if (from.name == "bit" && to.name == "varbit" && !to.first) return {.reindexes = true};
   if (from.name == "bit" && to.name == "varbit") return {.rewrites = true, .narrows = !grows(from.first, to.first)};
   if (from.name == "xml" && is_text(to.name) && !to.first) return {.alike = false};
-  // citext is stored as text is, and compares otherwise.
+  // citext is stored like text but compares differently.
   if ((from.name == "citext" && is_text(to.name) && !to.first) || (to.name == "citext" && is_text(from.name))) {
     return {.known = true, .rewrites = false, .narrows = false, .alike = false, .unless_utc = false, .reindexes = true};
   }
@@ -198,7 +198,7 @@ TypeChange type_change(const Schema& schema, std::string_view from, std::string_
   if (stored != from && stored.ends_with(')')) {  // the server does not see the length through a domain
     change.rewrites = type_change(stored.substr(0, stored.find('(')), schema.stored_as(to)).rewrites;
   }
-  if (schema.is_constrained_domain(to)) change.rewrites = change.narrows = true;  // each value is checked
+  if (schema.is_constrained_domain(to)) change.rewrites = change.narrows = true;  // every value is checked
   return change;
 }
 
@@ -206,7 +206,7 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   const KnownColumn* column = schema.column(action.object, action.part);
   const TypeChange change = type_change(schema, column != nullptr ? column->type : "", action.type);
   if (action.converts || (change.rewrites && !(change.unless_utc && utc))) return TypeWork::kRewrite;
-  if (!action.casts.empty()) {  // by way of text: each cast has to be free
+  if (!action.casts.empty()) {  // every intermediate cast must be free too
     std::string_view from = column != nullptr ? std::string_view(column->type) : std::string_view();
     for (const std::string& next : action.casts) {
       if (type_change(schema, from, next).rewrites) return TypeWork::kRewrite;
@@ -217,7 +217,7 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   const bool collates =
       column != nullptr && column->collation ? *column->collation != action.collation : !action.collation.empty();
   const bool indexed = schema.is_indexed(action.object, action.part);
-  // Of a table that nothing is known of, each column may stand in an index.
+  // Any column of an unknown table may be indexed.
   if (collates && (indexed || schema.table(action.object) == nullptr)) return TypeWork::kSortedIndexes;
   if (change.reindexes && indexed) return TypeWork::kIndexes;
   if (schema.is_computed_with(action.object, action.part)) return TypeWork::kComputedIndexes;

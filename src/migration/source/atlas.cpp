@@ -30,8 +30,8 @@ std::string base64(std::string_view bytes) {
   return text;
 }
 
-// The file's own directives, `-- atlas:NAME VALUE`. As for Atlas, they count only in the comments that the file begins
-// with, and only if an empty line parts these from the first statement, whose own comments they are otherwise.
+// The file's `-- atlas:NAME VALUE` directives. As in Atlas, they count only in the leading comments, and only if an
+// empty line separates those from the first statement.
 std::map<std::string, std::pair<std::string, std::size_t>> directives(std::string_view text) {
   std::map<std::string, std::pair<std::string, std::size_t>> found;
   for (const Line& line : lines_of(text)) {
@@ -52,7 +52,7 @@ struct Sums {
   std::string of_all;
 };
 
-// By name, with its bytes. Atlas knows nothing of `exclude`: its checksums are over what that leaves out as well.
+// The contents of the checksummed files, by name. Atlas ignores `exclude`, so excluded files are included.
 std::map<std::string_view, std::string_view> summed(const Listing& listing) {
   std::map<std::string_view, std::string_view> all;
   for (const SourceFile& file : listing.files) all.emplace(file.name, file.raw());
@@ -79,7 +79,7 @@ Sums compute(const Listing& listing) {
   return sums;
 }
 
-// Is the hash that of the same files with LF, or with CR LF, at the end of all lines?
+// Whether the hash matches once all line endings are converted to LF, or to CR LF.
 bool agrees_with_other_line_ends(const Listing& listing, const std::pair<std::string, std::string>& wanted) {
   for (const bool carriage_return : {false, true}) {
     Listing other;
@@ -106,11 +106,11 @@ Result<Sums> verified(const Listing& listing) {
   };
   const auto found = listing.others.find(std::string(kSumFile));
   if (found == listing.others.end()) {
-    return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_CHECKSUM",
-                   listing.path.string() + ": Atlas' " + std::string(kSumFile) +
-                       " is missing, and without it nobody can tell whether the files are as they were written; make "
-                       "it with `atlas migrate hash`, or give --format plain",
-                   {{"path", listing.path.string()}});
+    return failure(
+        ErrorCode::kFailedPrecondition, "MIGRATIONS_CHECKSUM",
+        listing.path.string() + ": Atlas' " + std::string(kSumFile) +
+            " is missing, so the files cannot be verified; create it with `atlas migrate hash`, or pass --format plain",
+        {{"path", listing.path.string()}});
   }
   Sums wanted;
   for (const Line& line : lines_of(found->second)) {
@@ -120,7 +120,7 @@ Result<Sums> verified(const Listing& listing) {
     const auto hash = text.find("h1:");
     if (hash == std::string_view::npos) {
       return refuse(line.number,
-                    "this is no line of a checksum file (NAME h1:HASH); make it anew with `atlas migrate hash`");
+                    "not a valid checksum line (NAME h1:HASH); regenerate the file with `atlas migrate hash`");
     }
     const std::string_view name = trimmed(text.substr(0, hash));
     if (name.empty()) {
@@ -131,32 +131,33 @@ Result<Sums> verified(const Listing& listing) {
   }
   Sums sums = compute(listing);
   const std::string way_out =
-      "; restore it, or, if the change is meant and the migration applied nowhere yet, run `atlas migrate hash`";
+      "; restore it, or, if the change is intended and the migration is not applied anywhere yet, run `atlas migrate "
+      "hash`";
   for (std::size_t i = 0; i < std::max(sums.of_files.size(), wanted.of_files.size()); ++i) {
     if (i == wanted.of_files.size()) return refuse(1, sums.of_files[i].first + " is not listed here" + way_out);
     const auto& [name, hash] = wanted.of_files[i];
     if (i == sums.of_files.size() || sums.of_files[i].first > name) {
-      return refuse(i + 2, printable(name) + " is listed here, and the directory lacks it" + way_out);
+      return refuse(i + 2, printable(name) + " is listed here but missing from the directory" + way_out);
     }
     if (sums.of_files[i].first != name) return refuse(i + 2, sums.of_files[i].first + " is not listed here" + way_out);
     if (sums.of_files[i].second != hash) {
       if (agrees_with_other_line_ends(listing, wanted.of_files[i])) {
-        return refuse(i + 2, name +
-                                 " has other line ends than when its checksum was written: git changed them. Write "
-                                 "\"*.sql text eol=lf\" into .gitattributes and then delete the files and "
-                                 "restore them with git checkout; `atlas migrate hash` would break it for everybody "
-                                 "else");
+        return refuse(i + 2,
+                      name +
+                          " has different line endings than when its checksum was written, probably because git "
+                          "converted them. Add \"*.sql text eol=lf\" to .gitattributes, then delete the files and "
+                          "restore them with git checkout; `atlas migrate hash` would break other checkouts");
       }
       return refuse(i + 2, name + " was changed after its checksum was written" + way_out);
     }
   }
   if (sums.of_all != wanted.of_all) {
-    return refuse(1, "the checksum of the whole directory is not that of its lines" + way_out);
+    return refuse(1, "the directory checksum does not match the lines below it" + way_out);
   }
   return sums;
 }
 
-// What of Atlas' directives changes how a file is run. Gives "no transaction".
+// Reads the Atlas directives that affect execution. Returns true for "no transaction".
 Result<bool> read_directives(const SourceFile& file) {
   bool none = false;
   for (const auto& [name, given] : directives(file.text)) {
@@ -164,23 +165,22 @@ Result<bool> read_directives(const SourceFile& file) {
     const auto refuse = [&](const std::string& why) { return bad_line("MIGRATIONS_FORMAT", file, line, why); };
     if (name == "txmode") {
       if (value != "none" && value != "file") {
-        return refuse("-- atlas:txmode " + printable(value) + " is not known; known are none and file");
+        return refuse("-- atlas:txmode " + printable(value) + " is not supported; use none or file");
       }
       none = value == "none";
     } else if (name == "delimiter") {
-      // White space and comments between statements do no harm, since the statements are cut by their semicolons.
+      // Whitespace and comments are harmless as delimiters, since statements are split at semicolons.
       std::string rest = value;
       for (const std::string_view escape : {"\\n", "\\t", "\\r"}) {
         for (auto at = rest.find(escape); at != std::string::npos; at = rest.find(escape)) rest.erase(at, 2);
       }
       const std::string_view left = trimmed(rest);
       if (!left.empty() && left != ";" && !left.starts_with("--")) {
-        return refuse(
-            "-- atlas:delimiter " + printable(value) +
-            " is not read; end the statements with semicolons, which function bodies in dollar quotes may hold");
+        return refuse("-- atlas:delimiter " + printable(value) +
+                      " is not supported; end statements with semicolons, and put function bodies in dollar quotes");
       }
     } else if (name == "txtar") {
-      return refuse("-- atlas:txtar puts several files into one, which is not read; write the migration alone");
+      return refuse("-- atlas:txtar archives are not supported; keep only the migration in the file");
     }
   }
   return none;

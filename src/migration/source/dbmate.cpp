@@ -42,9 +42,9 @@ Result<bool> no_transaction(const SourceFile& file, const Line& line, std::strin
     if (option == "transaction:false") {
       none = true;
     } else if (option != "transaction:true") {
-      return bad_line("MIGRATIONS_BAD_MARKER", file, line.number,
-                      "\"" + printable(option) +
-                          "\" is no option of dbmate that is known; known are transaction:false and transaction:true");
+      return bad_line(
+          "MIGRATIONS_BAD_MARKER", file, line.number,
+          "\"" + printable(option) + "\" is not a known dbmate option; use transaction:false or transaction:true");
     }
     options = trimmed(options.substr(end));
   }
@@ -60,7 +60,7 @@ Result<Sections> cut(const SourceFile& file) {
   sections.down_directive = "-- migrate:down";
   sections.up_end = file.text.size();
   std::size_t up_line = 0;
-  std::size_t stray = 0;  // the first line of a statement that no section holds
+  std::size_t stray = 0;  // the first line of a statement outside any section
   for (const Line& line : lines_of(file.text)) {
     const auto found = directive(line.text);
     if (!found) {
@@ -71,14 +71,15 @@ Result<Sections> cut(const SourceFile& file) {
     auto none = no_transaction(file, line, found->options);
     if (!none) return std::unexpected(none.error());
     if (found->up) {
-      if (sections.down_start) return bad(line.number, "-- migrate:up stands below -- migrate:down; put it first");
+      if (sections.down_start) return bad(line.number, "-- migrate:up appears after -- migrate:down; put it first");
       if (up_line != 0) {
         return bad(line.number, "a second -- migrate:up (the first is in line " + std::to_string(up_line) + ")");
       }
       up_line = line.number;
       sections.up_no_transaction = *none;
     } else {
-      if (up_line == 0) return bad(line.number, "-- migrate:down stands before -- migrate:up; put -- migrate:up first");
+      if (up_line == 0)
+        return bad(line.number, "-- migrate:down appears before -- migrate:up; put -- migrate:up first");
       if (sections.down_start) return bad(line.number, "a second -- migrate:down");
       sections.up_end = line.offset;
       sections.down_start = std::min(line.after(), file.text.size());
@@ -88,10 +89,10 @@ Result<Sections> cut(const SourceFile& file) {
   }
   if (up_line == 0) {
     return bad(1,
-               "there is no -- migrate:up in this file, and the directory is dbmate's; write it above the statements, "
-               "or move the file elsewhere");
+               "there is no -- migrate:up in this file, but the directory is in dbmate format; add it above the "
+               "statements, or move the file elsewhere");
   }
-  if (stray != 0) return bad(stray, "a statement stands before -- migrate:up; put it below, or remove it");
+  if (stray != 0) return bad(stray, "a statement appears before -- migrate:up; put it below, or remove it");
   return sections;
 }
 
@@ -100,7 +101,7 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
   for (const SourceFile& file : listing.files) {
     const auto digits = file.name.find_first_not_of("0123456789");
     if (digits == 0) {
-      pass_over(options, file.path, "dbmate reads only names that begin with a number");
+      note_skipped(options, file.path, "dbmate reads only names that begin with a number");
       continue;
     }
     std::string_view title = std::string_view(file.name).substr(digits, file.name.size() - 4 - digits);

@@ -18,7 +18,7 @@ constexpr std::array<std::string_view, 6> kKeys = {"stage", "no-transaction", "d
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 bool is_in_name(char c) { return is_letter(c) || c == '_' || (c >= '0' && c <= '9'); }
 
-// Blanks and characters without width, as web pages, chats and word processors leave them behind.
+// Spaces and zero-width characters that web pages, chats and word processors leave in copied text.
 constexpr std::array<std::string_view, 19> kBlanks = {
     " ",      "\t",     "\f",     "\v",     "\n",     "\u00a0", "\u2000", "\u2001", "\u2002", "\u2003",
     "\u2004", "\u2005", "\u2006", "\u2007", "\u2008", "\u2009", "\u200a", "\u202f", "\u3000"};
@@ -33,7 +33,7 @@ std::string letters_of(std::string_view text) {
   return lower_case(letters);
 }
 
-// How many letters were added, lost, changed or swapped with their neighbour.
+// The edit distance, counting a swap of adjacent letters as one edit.
 std::size_t slips_between(std::string_view a, std::string_view b) {
   std::vector<std::size_t> before;
   std::vector<std::size_t> above(b.size() + 1);
@@ -51,12 +51,12 @@ std::size_t slips_between(std::string_view a, std::string_view b) {
 }
 
 struct Key {
-  std::string_view key;  // empty: none is near
+  std::string_view key;  // empty if none is close
   bool exact = false;
   std::string_view rest;
 };
 
-// The key of a marker at the front of the text, whatever joins its words.
+// The marker key at the start of the text, with any separator between its words.
 Key key_of(std::string_view text) {
   for (const std::string_view key : kKeys) {
     std::size_t at = 0;
@@ -104,7 +104,7 @@ std::string words_of_comment(std::string_view comment) {
       if (!words.empty() && !words.ends_with(' ')) words.push_back(' ');
       continue;
     }
-    if (comment.starts_with("\uff1a")) {  // the colon of a Chinese keyboard
+    if (comment.starts_with("\uff1a")) {  // a full-width colon
       words.push_back(':');
       comment.remove_prefix(3);
       continue;
@@ -155,8 +155,8 @@ std::optional<AlmostOurs> almost_ours(std::string_view words) {
 std::optional<ForeignDirective> foreign_directive(std::string_view words) {
   struct Row {
     ForeignDirective tool;
-    std::string_view begins;  // without blanks, in small letters
-    bool whole = false;       // nothing stands behind it
+    std::string_view begins;  // lowercase, without spaces
+    bool whole = false;       // nothing may follow it
   };
   static constexpr ForeignDirective kOfGoose{"goose", "goose", "+goose"};
   static constexpr ForeignDirective kDbmateUp{"dbmate", "dbmate", "migrate:up"};

@@ -20,14 +20,15 @@ std::unexpected<Error> refuse(ErrorCode code, std::string reason, const std::str
 std::unexpected<Error> unreadable(const std::string& path, const std::error_code& error) {
   const bool denied = error == std::errc::permission_denied;
   return refuse(denied ? ErrorCode::kPermissionDenied : ErrorCode::kFailedPrecondition, "MIGRATIONS_UNREADABLE", path,
-                "the migrations directory cannot be read: " + error.message() +
-                    (denied ? "; give this user the right to list and read it"
+                "cannot read the migrations directory: " + error.message() +
+                    (denied ? "; give this user permission to list and read it"
                      : error == std::errc::too_many_symbolic_link_levels
-                         ? "; the symbolic links lead in a circle: replace the link by the directory"
+                         ? "; the symbolic links form a loop: replace the link with the directory"
                          : ""));
 }
 
-// Lists one folder into `listing`; what lies in folders below it where `deep`. `prefix`: of the folder, "2024/".
+// Lists one folder into `listing`, and its subfolders if `deep`. `prefix` is the folder's relative path, such as
+// "2024/".
 class Lister {
  public:
   Lister(const fs::path& directory, bool deep, const std::set<std::string>& leave_out)
@@ -40,13 +41,12 @@ class Lister {
     std::error_code error;
     const fs::file_status status = fs::status(listing_.path, error);
     if (status.type() == fs::file_type::not_found) {
-      return refuse(ErrorCode::kNotFound, "MIGRATIONS_MISSING", shown,
-                    "there is no such migrations directory; give the right one with --dir");
+      return refuse(ErrorCode::kNotFound, "MIGRATIONS_MISSING", shown, "no such migrations directory; check --dir");
     }
     if (error) return unreadable(shown, error);
     if (status.type() != fs::file_type::directory) {
       return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_MISSING", shown,
-                    "this is a file, not a migrations directory; give the directory that holds it with --dir");
+                    "this is a file, not a migrations directory; pass its directory with --dir");
     }
     if (auto done = folder(listing_.path, "", 0); !done) return std::unexpected(done.error());
     std::ranges::sort(listing_.files, {}, &SourceFile::name);  // so that the same directory always gives the same error
@@ -66,11 +66,10 @@ class Lister {
     for (const fs::directory_entry& entry : entries) {
       const std::string name = entry.path().filename().string();
       if (name == kInterruptedSplit) {
-        return refuse(
-            ErrorCode::kFailedPrecondition, "MIGRATIONS_INTERRUPTED", entry.path().string(),
-            "syzygy split was interrupted while it moved its files into place, so the directory is not whole; "
-            "finish it: syzygy split --finish " +
-                path.string());
+        return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_INTERRUPTED", entry.path().string(),
+                      "syzygy split was interrupted while moving its files into place, so the directory is incomplete; "
+                      "run syzygy split --finish " +
+                          path.string());
       }
       if (name.starts_with('.')) continue;  // an editor's swap file, .gitkeep
       if (deep_ && depth < kDepthMax && entry.is_directory(error) && !entry.is_symlink(error)) {
@@ -84,7 +83,7 @@ class Lister {
 
   Result<void> take(const fs::directory_entry& entry, const std::string& name) {
     if (leave_out_.contains(entry.path().string())) {
-      std::error_code error;  // no migration here; but Atlas' checksums are over all files
+      std::error_code error;  // not a migration, but Atlas checksums cover all files
       if (!fs::exists(listing_.path / "atlas.sum", error) || entry.path().extension() != ".sql") return {};
       if (auto bytes = read(entry.path())) listing_.others.emplace(name, std::move(*bytes));
       return {};
@@ -104,13 +103,13 @@ class Lister {
     }
     SourceFile file{name, entry.path(), {}, {}};
     if (name.starts_with(' ') || name.ends_with(" .sql")) {
-      return bad_name(file, "a blank stands at the beginning or the end of the file's name; rename it without");
+      return bad_name(file, "the file name begins or ends with a space; rename it");
     }
     if (!check_name("migration file", file.name)) {
       return bad_name(file,
                       "the file's name is longer than 200 bytes, not UTF-8, or has control characters; rename it");
     }
-    if (!file.name.ends_with(".sql")) return bad_name(file, "the file's name must end in .sql, in small letters");
+    if (!file.name.ends_with(".sql")) return bad_name(file, "the file's name must end in lowercase .sql");
     auto bytes = read(file.path);
     if (!bytes && bytes.error().reason == "MIGRATIONS_TOO_LARGE" &&
         bytes.error().metadata.at("path") == file.path.string()) {
@@ -129,7 +128,7 @@ class Lister {
     return {};
   }
 
-  // A folder that is not looked into, and has migrations.
+  // Whether an unlisted folder contains SQL files.
   static bool holds_sql(const fs::directory_entry& entry) {
     std::error_code error;
     if (!entry.is_directory(error)) return false;
@@ -147,7 +146,7 @@ class Lister {
     if (bytes_ > kDirectoryBytesMax) {
       return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", listing_.path.string(),
                     "the directory's files have more than " + std::to_string(kDirectoryBytesMax >> 20) +
-                        " MiB in all (the limit); squash the old ones, or load their data by another way");
+                        " MiB in all (the limit); squash the old ones, or load their data outside migrations");
     }
     return bytes;
   }
@@ -158,7 +157,7 @@ class Lister {
   Listing listing_;
 };
 
-// Dependencies must name migrations of the directory that come before; from here on they are spelled as it spells them.
+// Checks that dependencies name earlier migrations of the directory, and normalises their spelling.
 Result<void> resolve_depends(std::vector<Migration>& migrations) {
   for (std::size_t i = 0; i < migrations.size(); ++i) {
     if (!migrations[i].depends) continue;
@@ -169,7 +168,7 @@ Result<void> resolve_depends(std::vector<Migration>& migrations) {
                        migrations[i].up.path + ": -- syzygy:depends names " + printable(id.value) + ", " + why,
                        {{"path", migrations[i].up.path}});
       };
-      if (found == nullptr) return refuse_id("which this directory does not hold; name its numbers");
+      if (found == nullptr) return refuse_id("which is not in this directory; use a migration's number");
       if (found >= &migrations[i]) {
         return refuse_id("which does not come before it; a migration can only depend on earlier ones");
       }
@@ -179,21 +178,21 @@ Result<void> resolve_depends(std::vector<Migration>& migrations) {
   return {};
 }
 
-// Files that somebody means to be migrations, and that no format reads: Windows hides the last ending.
+// Notes files that look like migrations but that no format reads. Windows, for example, hides the last extension.
 void tell_what_looks_like_sql(const Listing& listing, const SourceOptions& options, const Format& format) {
   for (const auto& [name, unused] : listing.others) {
     if (name.ends_with("/")) {
-      pass_over(options, listing.path / name, "migrations in folders are not read in this format");
+      note_skipped(options, listing.path / name, "migrations in folders are not read in this format");
     } else if (lower_case(name).contains(".sql.") && !name.ends_with(".conf")) {
-      pass_over(options, listing.path / name, "its name does not end in .sql");
+      note_skipped(options, listing.path / name, "its name does not end in .sql");
     } else if (const std::string_view tool = tool_that_runs(name); !tool.empty() && tool != format.name) {
-      pass_over(options, listing.path / name, "only " + std::string(tool) + " can run it");
+      note_skipped(options, listing.path / name, "only " + std::string(tool) + " can run it");
     }
   }
 }
 
-// Flyway reads flyway.conf and flyway.toml in the current folder, and tern its tern.conf; a project has them above its
-// migrations. The first folder that has one counts.
+// Flyway and tern read their settings from the current folder, which is usually above the migrations. The first folder
+// that has a settings file wins.
 std::vector<SourceFile> find_settings(const fs::path& directory, const std::vector<std::string>& names) {
   constexpr int kFoldersMax = 8;
   std::error_code error;
@@ -226,7 +225,7 @@ Result<Listing> list_files(const fs::path& directory, const SourceOptions& optio
     return std::ranges::any_of(formats(),
                                [&](const Format* format) { return format->folders && format->recognises(listing); });
   };
-  // A file without a number beside folders is a script of the project's, and the migrations are in the folders.
+  // An unnumbered file next to folders is a project script, and the migrations are in the folders.
   const auto has_numbers = [](const Listing& listing) {
     return std::ranges::any_of(
         listing.files, [](const SourceFile& file) { return file.name.front() >= '0' && file.name.front() <= '9'; });
@@ -238,7 +237,7 @@ Result<Listing> list_files(const fs::path& directory, const SourceOptions& optio
   return listing;
 }
 
-// What tern's files may take in stands in folders beside them.
+// tern's files can include templates from subfolders.
 void take_templates(const fs::path& directory, const SourceOptions& options, Listing& listing) {
   const auto has_one = [](const SourceFile& file) { return file.text.contains("{{"); };
   if (std::ranges::none_of(listing.files, has_one)) return;
@@ -280,9 +279,9 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
     if (auto refused = refuse_other_tool(listing)) return std::unexpected(std::move(*refused));
   }
   if (listing.files.empty()) {
-    return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
-                  "the directory holds no migrations (files such as 0001_name.sql or 0001_name.up.sql); give the right "
-                  "one with --dir");
+    return refuse(
+        ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
+        "the directory contains no migrations (files such as 0001_name.sql or 0001_name.up.sql); check --dir");
   }
   auto format = choose_format(listing, options.format);
   if (!format) return std::unexpected(format.error());
@@ -291,8 +290,8 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
   tell_what_looks_like_sql(listing, options, **format);
   if (migrations->empty()) {
     return refuse(ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
-                  "none of the directory's files has a name that " + std::string((*format)->name) +
-                      " reads, such as 0001_name.sql or 0001_name.up.sql; rename them, or give the right --dir");
+                  "no file in the directory has a name that " + std::string((*format)->name) +
+                      " reads, such as 0001_name.sql or 0001_name.up.sql; rename the files, or check --dir");
   }
   std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
     const auto order = compare_ids(a.id.value, b.id.value);

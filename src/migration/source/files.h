@@ -1,8 +1,7 @@
-// files.h - which files a pattern of syzygy.toml, or of a flag, means.
+// files.h - matches files against the patterns in syzygy.toml and flags.
 //
-// Patterns are a shell's: * and ? (which match a / as well), [a-z]. One means a file if it matches its path, or what
-// the path ends with, from a folder on: "vendor/*" means migrations/vendor/V7__x.sql, "*_river_*.sql" a file of any
-// folder. Pure.
+// Patterns use shell syntax: * and ? (which also match /) and [a-z]. A pattern matches the whole path, or a suffix that
+// starts at a folder: "vendor/*" matches migrations/vendor/V7__x.sql, and "*_river_*.sql" a file in any folder. Pure.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// Flyway's directories, with their folders: V1_2__name.sql, U1_2__name.sql (the way back), B1_2__name.sql (what a new
-// database begins with), R__name.sql (run again whenever it has changed), and beside each a NAME.sql.conf.
+// Flyway's directories and subfolders: V1_2__name.sql, U1_2__name.sql (down migration), B1_2__name.sql (baseline for
+// new databases) and R__name.sql (rerun when it changes), each with an optional NAME.sql.conf.
 #include <algorithm>
 #include <boost/crc.hpp>
 #include <set>
@@ -59,8 +59,8 @@ std::string without_zeros(std::string version) {
 // NAME.sql.conf
 struct Settings {
   std::optional<bool> in_transaction;
-  std::optional<bool> fills_placeholders;  // nullopt: as the directory's settings say
-  std::string should_execute;              // "true", "${env}==prod"; empty: not said
+  std::optional<bool> fills_placeholders;  // nullopt: use the directory's settings
+  std::string should_execute;              // "true", "${env}==prod"; empty if not set
   std::size_t should_execute_line = 0;
 };
 
@@ -87,7 +87,7 @@ Result<Settings> read_settings(const Listing& listing, const SourceFile& file) {
     } else if (key != "encoding" || value != "utf-8") {
       return bad_line("MIGRATIONS_FORMAT", conf, line.number,
                       "\"" + printable(text) +
-                          "\" is no setting that syzygy can follow; it knows executeInTransaction, "
+                          "\" is not a supported setting; syzygy supports executeInTransaction, "
                           "placeholderReplacement, shouldExecute, and encoding=UTF-8");
     }
   }
@@ -121,7 +121,7 @@ Result<FlywaySettings> directory_settings(const Listing& listing, const SourceOp
   return settings;
 }
 
-// As Flyway does it: the default schema first, and all of them made where they are missing.
+// As in Flyway: the default schema comes first, and missing schemas are created.
 ProjectSchemas schemas_of(const FlywaySettings& settings) {
   ProjectSchemas schemas;
   schemas.first = settings.first_schema();
@@ -134,10 +134,11 @@ ProjectSchemas schemas_of(const FlywaySettings& settings) {
   return schemas;
 }
 
-// shouldExecute in NAME.sql.conf: true, false, A==B or A!=B, with placeholders. False: Flyway does not know the file.
+// Evaluates shouldExecute in NAME.sql.conf: true, false, A==B or A!=B, with placeholders. If false, Flyway skips the
+// file.
 Result<bool> should_execute(const Listing& listing, const SourceFile& file, const FlywaySettings& flyway) {
   const auto settings = read_settings(listing, file);
-  if (!settings || settings->should_execute.empty()) return true;  // what is wrong with them is told by read_one()
+  if (!settings || settings->should_execute.empty()) return true;  // read_one() reports invalid settings
   const auto refuse = [&](const std::string& why) {
     const SourceFile conf{file.name + ".conf", listing.path / (file.name + ".conf"), {}, {}};
     return bad_line("MIGRATIONS_FORMAT", conf, settings->should_execute_line,
@@ -156,14 +157,14 @@ Result<bool> should_execute(const Listing& listing, const SourceFile& file, cons
   const auto sign = std::min(text->find("=="), text->find("!="));
   const bool more = rule.contains("&&") || rule.contains("||") || rule.contains('(');
   if (sign == std::string::npos || more) {
-    return refuse("is no rule that syzygy can follow; it knows true, false, A==B and A!=B");
+    return refuse("is not a supported condition; syzygy supports true, false, A==B and A!=B");
   }
   const bool same =
       trimmed(std::string_view(*text).substr(0, sign)) == trimmed(std::string_view(*text).substr(sign + 2));
   return same == ((*text)[sign] == '=');
 }
 
-// The file with its placeholders filled in. A value may be a secret: messages hold names.
+// The file with its placeholders substituted. Values may be secret, so messages contain only names.
 Result<std::string> filled(const SourceFile& file, const FlywaySettings& settings) {
   FlywayPlaceholders placeholders = settings.placeholders;
   const std::string built_in = "flyway" + settings.separator;
@@ -179,8 +180,7 @@ Result<std::string> filled(const SourceFile& file, const FlywaySettings& setting
       "\"" + legible(what) + "\" is a placeholder of Flyway that " + why +
           (changes ? " here, since it would differ from cluster to cluster; write it out"
                    : "; give it with --placeholder NAME=VALUE, as flyway.placeholders.NAME in flyway.conf, or as "
-                     "FLYWAY_PLACEHOLDERS_NAME, or, if it is meant as it stands, write "
-                     "placeholderReplacement=false into " +
+                     "FLYWAY_PLACEHOLDERS_NAME, or, if it is literal text, write placeholderReplacement=false into " +
                          legible(base_name(file.name)) + ".conf"));
 }
 
@@ -194,27 +194,27 @@ Result<Marked> read_one(const Listing& listing, const SourceFile& file, Dialect 
   if (!text) return std::unexpected(text.error());
   auto marked = read_markers(dialect, *text, file.path.string());
   if (!marked) return marked;
-  // A repeatable one runs again when a value has changed, the others do not.
+  // A repeatable migration reruns when a value changes; the others do not.
   if (parse(file.name)->prefix != 'R') {
     marked->up.content = content_of_filled(sha256_hex(file.text), marked->up.content);
   }
   if (marked->down) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
-                    "-- syzygy:down has no place in Flyway's format; the way back is the file U" +
+                    "-- syzygy:down is not allowed in Flyway's format; the down migration is the file U" +
                         parse(file.name)->version + "__....sql");
   }
   if (marked->depends && parse(file.name)->prefix == 'U') {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
-                    "-- syzygy:depends has no place in a way back; write it in the V file");
+                    "-- syzygy:depends is not allowed in a down migration; move it to the V file");
   }
-  // Without a setting Flyway itself finds out what cannot run in a transaction.
+  // Without a setting, Flyway detects statements that cannot run in a transaction.
   const bool outside =
       settings->in_transaction ? !*settings->in_transaction : only_outside_transaction(dialect, marked->up);
   marked->up.no_transaction = marked->up.no_transaction || outside;
   return marked;
 }
 
-// V3__fill.java, and its siblings that the same program would hold.
+// V3__fill.java, or the same as .kt or .class.
 std::optional<Migration> written_in_java(const Listing& listing, const std::string& file_name) {
   for (const std::string_view ending : {".java", ".kt", ".class"}) {
     const auto name = parse(file_name, ending);
@@ -238,7 +238,7 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
   }
   const auto flyway = directory_settings(listing, options);
   if (!flyway) return std::unexpected(flyway.error());
-  std::set<std::string> passed_over;  // versions
+  std::set<std::string> skipped;  // versions
   std::map<std::string, std::pair<const SourceFile*, Script>> downs;
   std::vector<Migration> migrations;
   for (const SourceFile& file : listing.files) {
@@ -250,8 +250,8 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     }
     const auto executes = should_execute(listing, file, *flyway);
     if (executes && !*executes) {
-      pass_over(options, file.path, "shouldExecute in its .conf says so");
-      if (name->prefix == 'V') passed_over.insert(without_zeros(name->version));
+      note_skipped(options, file.path, "disabled by shouldExecute in its .conf");
+      if (name->prefix == 'V') skipped.insert(without_zeros(name->version));
       continue;
     }
     Marked marked = or_cannot_run(executes ? read_one(listing, file, options.dialect, *flyway)
@@ -263,7 +263,7 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     migration.checksum = checksum(name->prefix == 'R' && !marked.up.cannot_run ? marked.up.text : file.text);
     if (name->prefix == 'V') migration.checksum += refinery_sum(name->description, name->version, file.raw());
     if (name->prefix == 'R') {
-      // Each text of it is a migration of its own: a changed one is pending again.
+      // Each version is a separate migration, so a changed file is pending again.
       migration.id = StepId{"R__" + name->description + "@" + marked.up.content.substr(0, 12)};
       migration.repeatable = true;
       migration.up = std::move(marked.up);
@@ -290,9 +290,9 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
   }
   for (auto& [version, down] : downs) {
     const auto up = found.find(version);
-    if (up == found.end() && passed_over.contains(version)) continue;
+    if (up == found.end() && skipped.contains(version)) continue;
     if (up == found.end()) {
-      return bad_name(*down.first, "there is a way back, but no V" + version +
+      return bad_name(*down.first, "this is a down migration, but there is no V" + version +
                                        "__....sql that it belongs to; add that file, or remove this one");
     }
     up->second.down = std::move(down.second);

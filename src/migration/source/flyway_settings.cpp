@@ -10,7 +10,7 @@
 namespace syzygy {
 namespace {
 
-// Each `open`NAME} as the environment has it; what is not set is empty, as for Flyway.
+// Substitutes each `open`NAME} from the environment. As in Flyway, an unset variable is empty.
 std::string with_variables(std::string_view text, std::string_view open, const Environment& environment) {
   std::string filled;
   while (true) {
@@ -99,7 +99,7 @@ void read_flyway_conf(std::string_view text, const Environment& environment, Fly
     if (whole.empty() && (part.starts_with('#') || part.starts_with('!'))) continue;
     whole += part;
     if (whole.ends_with('\\') && i + 1 < lines.size()) {
-      // At the end of a path it is the path's: a blank line or a setting of its own follows.
+      // A trailing backslash belongs to a path if a blank line or another setting follows.
       const std::string_view next = part_of(i + 1);
       if (!next.empty() && !(next.starts_with("flyway.") && next.contains('='))) {
         whole.pop_back();

@@ -1,9 +1,7 @@
-// flyway_settings.h - what of Flyway's own settings decides how its files are read: placeholders, and what they are
-// built from.
+// flyway_settings.h - the Flyway settings that affect how its files are read: placeholders and schemas.
 //
-// Flyway takes them from flyway.conf or flyway.toml, then from the environment (FLYWAY_PLACEHOLDERS_NAME), then from
-// its command line; so do we, with --placeholder. Everything else in those files (addresses, passwords, licences) is
-// passed over. Pure.
+// As in Flyway, they come from flyway.conf or flyway.toml, then the environment (FLYWAY_PLACEHOLDERS_NAME), then the
+// command line (--placeholder). Other settings, such as URLs, passwords and licences, are ignored. Pure.
 #pragma once
 
 #include <map>
@@ -19,13 +17,13 @@ namespace syzygy {
 struct FlywaySettings {
   FlywayPlaceholders placeholders;
   std::string separator = ":";  // of the built-in ones: ${flyway:defaultSchema}
-  std::string default_schema;   // as it is said; see first_schema()
+  std::string default_schema;   // as configured; see first_schema()
   std::vector<std::string> schemas;
   bool create_schemas = true;
   std::string table = "flyway_schema_history";
   std::string environment = "default";
 
-  // Where names without a schema, and Flyway's own table, belong; empty: as the connection has it.
+  // The schema of unqualified names and of Flyway's table; empty for the connection's default.
   [[nodiscard]] std::string first_schema() const {
     return !default_schema.empty() || schemas.empty() ? default_schema : schemas.front();
   }

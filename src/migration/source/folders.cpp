@@ -27,20 +27,20 @@ const SourceFile* file_in(const Listing& listing, std::string_view folder, std::
   return found != listing.files.end() && found->name == name ? &*found : nullptr;
 }
 
-// One direction of a migration: all of a file.
+// Reads a whole file as one direction of a migration.
 Result<Marked> read_whole(const SourceFile& file, const SourceOptions& options, bool up) {
   if (file.refused) return std::unexpected(*file.refused);
   auto marked = read_markers(options.dialect, file.text, file.path.string());
   if (!marked) return marked;
   if (marked->down) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
-                    "-- syzygy:down has no place here; the way back is the file down.sql beside it");
+                    "-- syzygy:down is not allowed here; the down migration is the file down.sql beside it");
   }
   if (!up && marked->depends) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
-                    "-- syzygy:depends has no place in a way back; write it in the way up");
+                    "-- syzygy:depends is not allowed in a down migration; put it in the up migration");
   }
-  // Both tools send the file as it is: a single statement is in no transaction.
+  // Both tools send the file unchanged, so a single statement runs outside a transaction.
   marked->up.no_transaction = marked->up.no_transaction || only_outside_transaction(options.dialect, marked->up);
   return marked;
 }
@@ -68,20 +68,20 @@ Migration read_folder(const Listing& listing, const SourceOptions& options, cons
   return migration;
 }
 
-// Tells what lies in the directory and is neither the `up` of a folder nor a way back beside one.
+// Notes the files that are neither a folder's up migration nor its down migration.
 void tell_ignored(const Listing& listing, const SourceOptions& options, std::string_view tool, std::string_view up) {
   for (const SourceFile& file : listing.files) {
     if (!folder_of(file.name, up).empty()) continue;
     const std::string_view folder = folder_of(file.name, "down.sql");
     if (!folder.empty() && file_in(listing, folder, up) != nullptr) continue;
-    pass_over(options, file.path, std::string(tool) + " runs only FOLDER/" + std::string(up));
+    note_skipped(options, file.path, std::string(tool) + " runs only FOLDER/" + std::string(up));
   }
 }
 
 std::unexpected<Error> nothing_in(const Listing& listing, std::string_view file) {
   return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY",
-                 listing.path.string() + ": no folder of this directory holds a " + std::string(file) +
-                     ", which is all that its tool runs; give the right directory with --dir, or another --format",
+                 listing.path.string() + ": no folder in this directory contains a " + std::string(file) +
+                     ", the only file that its tool runs; check --dir and --format",
                  {{"path", listing.path.string()}});
 }
 
@@ -127,7 +127,7 @@ Result<std::vector<Migration>> read_diesel(const Listing& listing, const SourceO
   for (const SourceFile& file : listing.files) {
     Folder folder{folder_of(file.name, "up.sql"), &file, {}, false};
     if (folder.name.empty()) continue;
-    // The version is what stands before the first _, without its dashes.
+    // The version is the text before the first _, without dashes.
     const auto cut = std::min(folder.name.find('_'), folder.name.size());
     std::string name(folder.name.substr(0, cut));
     std::erase(name, '-');

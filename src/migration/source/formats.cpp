@@ -35,9 +35,9 @@ Migration only_known(const SourceFile& file, const NumberedName& named, const Er
   return migration;
 }
 
-void pass_over(const SourceOptions& options, const std::filesystem::path& file, std::string_view why) {
+void note_skipped(const SourceOptions& options, const std::filesystem::path& file, std::string_view why) {
   if (options.notes == nullptr) return;
-  options.notes->push_back(legible(file.string()) + " is passed over: " + std::string(why));
+  options.notes->push_back(legible(file.string()) + " is skipped: " + std::string(why));
 }
 
 std::unexpected<Error> bad_name(const SourceFile& file, std::string why) {
@@ -48,7 +48,7 @@ std::unexpected<Error> bad_name(const SourceFile& file, std::string why) {
 std::unexpected<Error> two_of_one_number(const std::string& id, std::string_view first, std::string_view second) {
   return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_TWO_OF_ONE_NUMBER",
                  "two migrations have the number " + id + ": " + std::string(first) + " and " + std::string(second) +
-                     "; renumber the one that was applied nowhere yet",
+                     "; renumber the one that is not applied anywhere yet",
                  {{"path", std::string(first)}, {"other", std::string(second)}, {"id", id}});
 }
 
@@ -56,8 +56,8 @@ Result<NumberedName> numbered_name(std::string_view stem, const SourceFile& file
   const auto digits = std::min(stem.find_first_not_of("0123456789"), stem.size());
   if (digits == 0) {
     return bad_name(file,
-                    "the file's name begins with no number; call it N_name.sql, or move it out of the migrations "
-                    "directory");
+                    "the file name does not begin with a number; rename it to N_name.sql, or move it out of the "
+                    "migrations directory");
   }
   if (digits < stem.size() && stem[digits] != '_' && stem[digits] != '-') {
     return bad_name(file,
@@ -112,8 +112,8 @@ Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const N
   };
   const auto no_syzygy_down = [&](const Marked& marked) {
     return misplaced(marked.down_line,
-                     "-- syzygy:down has no place in " + std::string(sections.tool) + "'s format" +
-                         (sections.down_directive.empty() ? ", which has no way back: its migrations only go forwards"
+                     "-- syzygy:down is not allowed in " + std::string(sections.tool) + "'s format" +
+                         (sections.down_directive.empty() ? ", which has no down migrations"
                                                           : "; write " + std::string(sections.down_directive)));
   };
   Migration migration;
@@ -158,7 +158,7 @@ std::string sqlx_sum(const SourceFile& file) { return std::string(kSqlxSum) + sh
 
 bool only_outside_transaction(Dialect dialect, const Script& script) {
   if (dialect != Dialect::kPostgres) return false;
-  // Every statement that is meant has one of these words; the others need no parser.
+  // Every such statement contains one of these words, so the others need no parsing.
   static constexpr std::array kWords = {"CONCURRENTLY", "VACUUM",     "REINDEX", "CLUSTER",
                                         "DATABASE",     "TABLESPACE", "SYSTEM",  "SUBSCRIPTION"};
   Lexer lexer(dialect, script.text);
@@ -181,7 +181,7 @@ Result<const Format*> choose_format(const Listing& listing, const std::string& w
     known += (known.empty() ? "" : ", ") + std::string(format->name);
   }
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_FORMAT",
-                 "\"" + printable(wanted) + "\" is no known format of a migrations directory; known are " + known);
+                 "\"" + printable(wanted) + "\" is not a known migration format; use one of: " + known);
 }
 
 }  // namespace syzygy

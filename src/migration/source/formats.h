@@ -1,8 +1,7 @@
-// formats.h - the directory formats that are read: one reader file each, and one row in the table of formats().
+// formats.h - the supported directory formats. Each has a reader file and an entry in formats().
 //
-// A reader is given what lies in the directory and answers with migrations in any order; order, doubles and
-// dependencies are checked for all formats in one place, by read_directory(). Readers touch no disk, so that any bytes
-// can be tried on them.
+// A reader takes a listing and returns migrations in any order. read_directory() checks order, duplicates and
+// dependencies for all formats. Readers do no I/O, so they can be fuzzed.
 #pragma once
 
 #include <cstddef>
@@ -20,11 +19,11 @@
 namespace syzygy {
 
 struct SourceFile {
-  std::string name;  // within the directory; Flyway's may lie deeper: "2024/V1__a.sql"
+  std::string name;  // relative to the directory; Flyway's may be nested: "2024/V1__a.sql"
   std::filesystem::path path;
   std::string text;                   // as clean_text() gives it
-  std::string bytes;                  // as on disk, where that differs from the text
-  std::optional<Error> refused = {};  // why its bytes are no text; that is empty then
+  std::string bytes;                  // as on disk, if that differs from `text`
+  std::optional<Error> refused = {};  // why the bytes are not valid text; `text` is then empty
 
   [[nodiscard]] const std::string& raw() const { return bytes.empty() ? text : bytes; }
 };
@@ -32,21 +31,20 @@ struct SourceFile {
 struct Listing {
   std::filesystem::path path;
   std::vector<SourceFile> files;  // *.sql, by name
-  // What else lies there, by name: with its bytes where a format wants them, of the rest only the name.
+  // The other entries by name, with their contents if a format needs them.
   std::map<std::string, std::string> others;
-  std::vector<SourceFile> settings;  // of Flyway, from this folder, from those above it, or from the current one
+  std::vector<SourceFile> settings;  // Flyway's, from this folder, a parent, or the current directory
 };
 
-// Holds the files of a split that are not all in place yet; a directory that has it is not read
-// (MIGRATIONS_INTERRUPTED).
+// The staging folder of an unfinished split. A directory that contains it is rejected (MIGRATIONS_INTERRUPTED).
 inline constexpr std::string_view kInterruptedSplit = ".syzygy-split";
 
 struct Format {
   std::string_view name;
   bool (*recognises)(const Listing& listing);
   Result<std::vector<Migration>> (*read)(const Listing& listing, const SourceOptions& options);
-  bool folders = false;                            // its files may lie in folders of the directory
-  bool (*wants)(std::string_view name) = nullptr;  // a file that is no *.sql, and whose bytes it reads
+  bool folders = false;                            // its files may be in subfolders
+  bool (*wants)(std::string_view name) = nullptr;  // whether it reads this non-SQL file
 };
 
 extern const Format kGolangMigrate;  // golang_migrate.cpp
@@ -63,16 +61,16 @@ extern const Format kDiesel;         // folders.cpp
 extern const Format kSupabase;       // supabase.cpp
 extern const Format kPlain;          // plain.cpp: recognises everything, so it comes last
 
-// In the order in which they are asked.
+// In detection order.
 const std::vector<const Format*>& formats();
-// Does any of them want the bytes of this file, which is no *.sql?
+// Whether any format needs the contents of this non-SQL file.
 bool wanted_beside(std::string_view name);
 
-// What lies in the directory, with the files' texts. Errors: as read_directory().
+// Lists the directory and reads its files. Errors: as read_directory().
 Result<Listing> list_directory(const std::filesystem::path& directory, const SourceOptions& options);
 // The format of that name, or (empty) the first that recognises the listing.
 Result<const Format*> choose_format(const Listing& listing, const std::string& wanted);
-// What atlas.sum has to say of the listing's files.
+// The contents of atlas.sum for the listing's files.
 std::string atlas_sum(const Listing& listing);
 
 // Reads a listing in the format of that name, or (empty) in the first that recognises it. As read_directory().
@@ -86,10 +84,10 @@ struct NumberedName {
 // Errors: MIGRATIONS_BAD_NAME, naming the file.
 Result<NumberedName> numbered_name(std::string_view stem, const SourceFile& file);
 
-// A migration of which only the number is known, since its file cannot run: both directions say why.
+// A migration whose file cannot run. Only its number is known, and both directions carry the error.
 Migration only_known(const SourceFile& file, const NumberedName& named, const Error& why);
 
-// What `read` (a function without arguments) makes of the file, or else only_known().
+// The result of `read()`, or only_known() if it fails.
 template <class Read>
 Migration read_or_only_known(const SourceFile& file, const NumberedName& named, const Read& read) {
   if (file.refused) return only_known(file, named, *file.refused);
@@ -97,8 +95,8 @@ Migration read_or_only_known(const SourceFile& file, const NumberedName& named, 
   return migration ? std::move(*migration) : only_known(file, named, migration.error());
 }
 
-// Tells whoever asked for notes. `file`: as errors name it.
-void pass_over(const SourceOptions& options, const std::filesystem::path& file, std::string_view why);
+// Adds a note that the file is skipped, if notes were requested. `file` is the path as errors show it.
+void note_skipped(const SourceOptions& options, const std::filesystem::path& file, std::string_view why);
 
 std::unexpected<Error> bad_name(const SourceFile& file, std::string why);
 // "PATH:LINE: why"
@@ -110,21 +108,21 @@ struct Line {
   std::size_t number = 1;
   std::string_view text;  // without its line break
 
-  [[nodiscard]] std::size_t after() const { return offset + text.size() + 1; }  // of its line break
+  [[nodiscard]] std::size_t after() const { return offset + text.size() + 1; }  // the offset after its line break
 };
 std::vector<Line> lines_of(std::string_view text);
-// Where the first thing stands that is no comment; npos: nowhere.
+// The offset of the first token that is not a comment; npos if there is none.
 std::size_t first_statement_at(std::string_view text);
 std::string_view trimmed(std::string_view text);
 std::string lower_case(std::string_view text);
 
-// A file that holds both directions, cut by a tool's own directives.
+// The sections of a file that contains both directions, as marked by a tool's directives.
 struct Sections {
   std::string_view tool;            // "goose"
   std::string_view down_directive;  // "-- +goose Down"
   std::size_t up_end = 0;           // in bytes
   std::optional<std::size_t> down_start;
-  std::size_t down_line = 0;  // the line at which down_start lies
+  std::size_t down_line = 0;  // the line of down_start
   bool up_no_transaction = false;
   bool down_no_transaction = false;
 };
@@ -136,18 +134,18 @@ Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const N
 Result<std::vector<Migration>> read_each(const Listing& listing, const SourceOptions& options,
                                          const std::function<Result<Sections>(const SourceFile&)>& cut);
 
-// What Migration::checksum begins with where several tools have such directories; Flyway's and Atlas' are bare.
+// Prefixes of Migration::checksum for formats that several tools share. Flyway's and Atlas' have none.
 inline constexpr std::string_view kSqlxSum = "sha384:";
 inline constexpr std::string_view kPrismaSum = "sha256:";
-// Of a file that sqlx may have applied: that of a plain directory, too.
+// The checksum that sqlx would record. Also computed for plain directories.
 std::string sqlx_sum(const SourceFile& file);
 
-// What stands behind Flyway's sum of a file that refinery may have applied: " refinery:123"; empty: it takes no such
-// version.
+// The suffix of a Flyway checksum for a file that refinery may have applied: " refinery:123". refinery_sum() is empty
+// if refinery does not accept the version.
 inline constexpr std::string_view kRefinerySum = " refinery:";
 std::string refinery_sum(std::string_view name, std::string_view version, std::string_view text);
 
-// Does every statement of the script refuse to run in a transaction? (A text that cannot be cut: no.)
+// Whether every statement of the script must run outside a transaction. False if it cannot be split.
 bool only_outside_transaction(Dialect dialect, const Script& script);
 
 }  // namespace syzygy

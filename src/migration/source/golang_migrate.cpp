@@ -26,16 +26,16 @@ Result<Marked> read_one(const SourceFile& file, Dialect dialect, bool up, const 
   if (file.refused) return std::unexpected(*file.refused);
   auto marked = read_markers(dialect, file.text, file.path.string(), {.tool = {}, .sqlx = true});
   if (!marked) return marked;
-  // golang-migrate sends the file as it is: a single statement is in no transaction.
+  // golang-migrate sends the file unchanged, so a single statement runs outside a transaction.
   marked->up.no_transaction = marked->up.no_transaction || only_outside_transaction(dialect, marked->up);
   const auto misplaced = [&](std::string_view marker, std::size_t line, std::string_view where) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, line,
-                    std::string(marker) + " has no place here; " + std::string(where));
+                    std::string(marker) + " is not allowed here; " + std::string(where));
   };
   if (marked->down) {
     return misplaced(
         "-- syzygy:down", marked->down_line,
-        "in this format the way back is the file " + named.number + "_" + named.name + std::string(kDownSuffix));
+        "in this format the down migration is the file " + named.number + "_" + named.name + std::string(kDownSuffix));
   }
   if (!up && marked->depends) {
     return misplaced("-- syzygy:depends", marked->depends_line, "write it in the .up.sql file");
@@ -51,11 +51,11 @@ Result<std::vector<Migration>> read_golang_migrate(const Listing& listing, const
     const bool paired = down || file.name.ends_with(kUpSuffix);
     const auto digits = file.name.find_first_not_of("0123456789");
     if (digits == 0 || file.name[digits] != '_' || (!paired && options.format == kGolangMigrate.name)) {
-      pass_over(options, file.path,
-                "golang-migrate reads only names such as 0004_title.up.sql and 0004_title.down.sql");
+      note_skipped(options, file.path,
+                   "golang-migrate reads only names such as 0004_title.up.sql and 0004_title.down.sql");
       continue;
     }
-    // 0004_title.sql beside pairs of files is sqlx's, and goes forwards only.
+    // 0004_title.sql among up/down pairs is an sqlx migration without a down migration.
     const std::string_view ending = down ? kDownSuffix : paired ? kUpSuffix : std::string_view(".sql");
     const bool up = !down;
     auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - ending.size()), file);
@@ -82,7 +82,7 @@ Result<std::vector<Migration>> read_golang_migrate(const Listing& listing, const
     const auto up = found.find(number);
     if (up == found.end()) {
       return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_BAD_NAME",
-                     down.path + ": there is a way back, but no " + number +
+                     down.path + ": this is a down migration, but there is no " + number +
                          "_....up.sql that it belongs to; add that file, or remove this one",
                      {{"path", down.path}});
     }

@@ -8,7 +8,7 @@
 namespace syzygy {
 namespace {
 
-// What stands behind "-- +goose", in small letters and with single spaces; nullopt: the line is no directive.
+// The text after "-- +goose", lowercase and with single spaces; nullopt if the line is not a directive.
 std::optional<std::string> goose_directive(std::string_view line) {
   line = trimmed(line);
   if (!line.starts_with("--")) return std::nullopt;
@@ -39,7 +39,7 @@ class SectionReader {
   }
 
   Result<Sections> read() {
-    std::size_t stray = 0;  // the first line of a statement that no section holds
+    std::size_t stray = 0;  // the first line of a statement outside any section
     for (const Line& line : lines_of(file_.text)) {
       const auto found = goose_directive(line.text);
       if (found) {
@@ -50,10 +50,10 @@ class SectionReader {
     }
     if (up_line_ == 0) {
       return bad(1,
-                 "there is no -- +goose Up in this file, and the directory is goose's; write it above the statements, "
-                 "or move the file elsewhere");
+                 "there is no -- +goose Up in this file, but the directory is in goose format; add it above the "
+                 "statements, or move the file elsewhere");
     }
-    if (stray != 0) return bad(stray, "a statement stands before -- +goose Up; put it below, or remove it");
+    if (stray != 0) return bad(stray, "a statement appears before -- +goose Up; put it below, or remove it");
     if (begin_line_ != 0) {
       return bad(begin_line_, "-- +goose StatementBegin is never followed by -- +goose StatementEnd; add it");
     }
@@ -74,12 +74,12 @@ class SectionReader {
       up_line_ = line.number;
       return {};
     }
-    if (found == "no transaction") {  // holds for the whole file
+    if (found == "no transaction") {  // applies to the whole file
       sections_.up_no_transaction = sections_.down_no_transaction = true;
       return {};
     }
-    if (found == "envsub on" || found == "envsub off") return {};  // fill_goose() has followed it
-    if (up_line_ == 0) return bad(line.number, "-- +goose " + printable(found) + " stands before -- +goose Up");
+    if (found == "envsub on" || found == "envsub off") return {};  // handled by fill_goose()
+    if (up_line_ == 0) return bad(line.number, "-- +goose " + printable(found) + " appears before -- +goose Up");
     if (found == "down") {
       if (sections_.down_start) return bad(line.number, "a second -- +goose Down");
       if (begin_line_ != 0) {
@@ -103,8 +103,8 @@ class SectionReader {
       return {};
     }
     return bad(line.number, "\"+goose " + printable(found) +
-                                "\" is no directive of goose that is known; known are Up, Down, StatementBegin, "
-                                "StatementEnd, NO TRANSACTION and ENVSUB ON|OFF");
+                                "\" is not a known goose directive; use one of Up, Down, StatementBegin, StatementEnd, "
+                                "NO TRANSACTION and ENVSUB ON|OFF");
   }
 
   const SourceFile& file_;
@@ -155,7 +155,7 @@ Result<std::vector<Migration>> read_goose(const Listing& listing, const SourceOp
   for (const SourceFile& file : listing.files) {
     const auto digits = file.name.find_first_not_of("0123456789");
     if (digits == 0 || file.name[digits] != '_') {
-      pass_over(options, file.path, "goose reads only names such as 00004_title.sql");
+      note_skipped(options, file.path, "goose reads only names such as 00004_title.sql");
       continue;
     }
     auto named = numbered_name(std::string_view(file.name).substr(0, file.name.size() - 4), file);

@@ -26,10 +26,10 @@ std::vector<std::string_view> words(std::string_view text) {
 constexpr std::string_view kPrefix = "syzygy:";
 
 constexpr std::string_view kKnown =
-    "known are: -- syzygy:stage pre_deploy|post_deploy, -- syzygy:no-transaction, -- syzygy:depends ID ...|none, "
+    "the markers are: -- syzygy:stage pre_deploy|post_deploy, -- syzygy:no-transaction, -- syzygy:depends ID ...|none, "
     "-- syzygy:down, -- syzygy:ignore RULE because REASON, -- syzygy:ignore-file RULE because REASON";
 
-// Reads the markers of one file, from the top; `script_` is the direction that they are in.
+// Reads the markers of one file in order. `script_` is the current direction.
 class MarkerReader {
  public:
   MarkerReader(Dialect dialect, std::string_view text, std::string_view path, const MarkerOptions& options)
@@ -40,7 +40,7 @@ class MarkerReader {
     std::size_t counted = 0;
     std::size_t up_end = text_.size();
     std::size_t down_start = 0;
-    std::size_t next_comment = 0;  // where one may begin; behind the last there is nothing to read
+    std::size_t next_comment = 0;  // the next possible comment; scanning stops after the last
     while (auto token = lexer.next()) {
       if (!token->is_comment()) {
         if (heading_ && token->kind != LexemeKind::kSemicolon) return std::unexpected(*heading_);
@@ -97,7 +97,7 @@ class MarkerReader {
                    {{"path", std::string(path_)}, {"line", std::to_string(line_)}});
   }
 
-  // A line comment that is none of our markers must not be meant as one, nor be left unseen as another tool's.
+  // Rejects a line comment that is a misspelled marker or another tool's directive.
   Result<void> check_remark(const Lexeme& token, std::string_view body) {
     const std::string words = words_of_comment(token.text);
     const bool goes_on = remark_end_ != 0 && remark_end_ < token.offset &&
@@ -109,37 +109,36 @@ class MarkerReader {
     const std::string shown = "\"" + legible(token.text.substr(0, 60)) + "\"";
     if (foreign->only_a_heading) {
       if (in_statements_ && script_ == &marked_.up) {
-        heading_ = bad(shown +
-                       " stands above statements that look like a way back, and they would run as part of the "
-                       "way up. Write the way back as this directory's format has it (-- syzygy:down in plain "
-                       "files); if it is none, say more in the comment")
-                       .error();
+        heading_ =
+            bad(shown +
+                " precedes statements that look like a down migration, but they would run as part of the up migration. "
+                "Mark them as this directory's format requires (-- syzygy:down in plain files), or reword the comment")
+                .error();
       }
       return {};
     }
     if (foreign->tool == options_.tool) return check_spelling(token, body, *foreign, shown);
     if (foreign->tool == "node-pg-migrate" && names_its_file(words)) return {};
     if (foreign->format.empty()) {
-      return bad(
-          shown + " is how " + std::string(foreign->tool) +
-              " marks a part of a file. Syzygy does not read its directories, and would run all parts; write the "
-              "way back below -- syzygy:down, and remove this line",
-          "MIGRATIONS_FORMAT");
+      return bad(shown + " is how " + std::string(foreign->tool) +
+                     " marks a part of a file. Syzygy does not read its directories, and would run all parts; put the "
+                     "down migration below -- syzygy:down, and remove this line",
+                 "MIGRATIONS_FORMAT");
     }
     return bad(shown + " is a directive of " + std::string(foreign->tool) +
-                   ", and this directory is read in another format, in which it would be left unseen. Give --format " +
+                   ", but this directory is read in another format, which would ignore it. Pass --format " +
                    std::string(foreign->format) + " if the directory is " + std::string(foreign->tool) +
-                   "'s; else remove the line",
+                   "'s; otherwise remove the line",
                "MIGRATIONS_FORMAT");
   }
 
-  // "-- Down migration" in 1_a.down.sql is a remark.
+  // "-- Down migration" in 1_a.down.sql is an ordinary comment.
   [[nodiscard]] bool names_its_file(std::string_view words) const {
     const std::string ending = lower_case(words).contains("down") ? "down.sql" : "up.sql";
     return path_.ends_with("." + ending) || path_.ends_with("/" + ending);
   }
 
-  // A directive of the very tool whose reader has cut the file: it must be one that the reader saw.
+  // A directive of the directory's own tool must be spelled so that its reader recognised it.
   Result<void> check_spelling(const Lexeme& token, std::string_view body, const ForeignDirective& foreign,
                               const std::string& shown) const {
     const std::size_t start = line_start(token.offset);
@@ -149,8 +148,8 @@ class MarkerReader {
                                               body.substr(foreign.spelled.size()).find_first_of(" \t") == 0);
     if (foreign.spelled.empty() || (alone && spelled && (foreign.tool != "dbmate" || start == token.offset))) return {};
     return bad(shown + " is not what " + std::string(foreign.tool) +
-               " looks for, which would run what stands below it at once: write -- " + std::string(foreign.spelled) +
-               ", in this spelling and at the beginning of a line");
+               " recognises, so the statements below it would run immediately; write -- " +
+               std::string(foreign.spelled) + ", in this spelling and at the beginning of a line");
   }
 
   Result<void> check_block(std::string_view comment) {
@@ -160,7 +159,7 @@ class MarkerReader {
       const std::string words = words_of_comment(line.text);
       const auto ours = almost_ours(words);
       if (ours && (ours->certain || line.number == 1)) {
-        return bad("a marker stands in a line comment of its own: -- " +
+        return bad("a marker must be in a line comment of its own: -- " +
                    (ours->meant.empty() ? "syzygy:..." : legible(ours->meant)) + ", not in /* */");
       }
       const auto foreign = foreign_directive(words);
@@ -177,10 +176,10 @@ class MarkerReader {
   [[nodiscard]] std::unexpected<Error> almost(std::string_view comment, const AlmostOurs& ours) const {
     const std::string shown = "\"" + legible(comment.substr(0, 60)) + "\"";
     if (!ours.meant.empty()) {
-      return bad(shown + " is nearly a marker, and would be left unseen; write -- " + legible(ours.meant));
+      return bad(shown + " looks like a misspelled marker and would be ignored; write -- " + legible(ours.meant));
     }
-    return bad(shown + " begins with syzygy and is no marker; " + std::string(kKnown) +
-               ". If it is a remark, begin it with another word");
+    return bad(shown + " begins with syzygy but is not a marker; " + std::string(kKnown) +
+               ". If it is an ordinary comment, begin it with another word");
   }
 
   Result<void> apply(std::string_view key, std::string_view value) {
@@ -193,7 +192,7 @@ class MarkerReader {
         script_->stage = Stage::kPostDeploy;
       } else {
         return bad("\"" + printable(value) +
-                   "\" is no stage; write -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy");
+                   "\" is not a stage; write -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy");
       }
       script_->stage_line = line_;
       return {};
@@ -216,12 +215,12 @@ class MarkerReader {
       marked_.depends_line = line_;
       if (named.size() == 1 && named.front() == "none") return {};
       for (const auto& id : named) {
-        if (id == "none") return bad("-- syzygy:depends names ids and none; it is either");
+        if (id == "none") return bad("-- syzygy:depends takes either ids or none, not both");
         marked_.depends->emplace_back(std::string(id));
       }
       return {};
     }
-    // For the linter alone, which reads them where they stand: a slip in one is a finding, and stops no migration.
+    // The linter reads these itself. A mistake in one is a finding, and does not block the migration.
     if (key == "ignore" || key == "ignore-file") return {};
     const auto almost = almost_ours("syzygy:" + std::string(key) + " " + std::string(value));
     return bad("unknown marker \"syzygy:" + printable(key) + "\"; " +
@@ -248,8 +247,8 @@ class MarkerReader {
   std::size_t line_ = 1;
   Marked marked_;
   Script* script_ = &marked_.up;
-  bool in_statements_ = false;    // one has begun already
-  std::size_t remark_end_ = 0;    // of the last line comment that is none of ours
+  bool in_statements_ = false;    // a statement has begun
+  std::size_t remark_end_ = 0;    // the end of the last ordinary line comment
   std::optional<Error> heading_;  // "-- Down" was read, and is an error if a statement follows
 };
 

@@ -9,7 +9,7 @@
 namespace syzygy {
 namespace {
 
-// "up" or "down", as the tool finds it: any case, dashes and blanks before it, anything behind it.
+// "up" or "down", matched as the tool does: in any case, after dashes and spaces, with any suffix.
 std::string_view direction(std::string_view line) {
   line = trimmed(line);
   if (!line.starts_with("--")) return {};
@@ -35,22 +35,22 @@ Result<Sections> cut_node_pg_migrate(const SourceFile& file) {
   sections.up_end = file.text.size();
   std::size_t up_line = 0;
   const std::size_t first = first_statement_at(file.text);
-  std::size_t stray = 0;  // the first line of a statement above -- Up Migration, which the tool leaves out
+  std::size_t stray = 0;  // the first line of a statement above -- Up Migration, which the tool skips
   for (const Line& line : lines_of(file.text)) {
     const std::string_view found = direction(line.text);
     if (found.empty() && up_line == 0 && stray == 0 && line.after() > first) stray = line.number;
     if (found == "up" && up_line == 0) {
       if (sections.down_start) {
         return bad_line("MIGRATIONS_BAD_MARKER", file, line.number,
-                        "the way back stands above -- Up Migration; put it below");
+                        "the down migration precedes -- Up Migration; put it below");
       }
       up_line = line.number;
     }
     if (found != "down" || sections.down_start) continue;
     if (up_line == 0 && stray != 0) {
       return bad_line("MIGRATIONS_BAD_MARKER", file, line.number,
-                      "without an -- Up Migration above it node-pg-migrate runs the whole file on the way up, the way "
-                      "back with it; write -- Up Migration in the first line");
+                      "without an -- Up Migration above it node-pg-migrate runs the whole file as the up migration, "
+                      "including the down section; write -- Up Migration in the first line");
     }
     sections.up_end = line.offset;
     sections.down_start = std::min(line.after(), file.text.size());
@@ -58,7 +58,7 @@ Result<Sections> cut_node_pg_migrate(const SourceFile& file) {
   }
   if (up_line != 0 && stray != 0) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, stray,
-                    "a statement stands before -- Up Migration; put it below, or remove it");
+                    "a statement appears before -- Up Migration; put it below, or remove it");
   }
   return sections;
 }
@@ -66,7 +66,7 @@ Result<Sections> cut_node_pg_migrate(const SourceFile& file) {
 constexpr std::size_t kMillisDigits = 13;  // 1391877300255
 constexpr std::size_t kUtcDigits = 17;     // 20140208163500255
 
-// The time that a number stands for; the tool orders by it, whichever way it is written. 0: the number is neither.
+// The timestamp that a number encodes, by which the tool sorts; 0 if it has neither form.
 std::int64_t millis_of(std::string_view number) {
   const auto part = [&](std::size_t from, std::size_t digits) {
     std::int64_t value = 0;
@@ -82,8 +82,7 @@ std::int64_t millis_of(std::string_view number) {
   return std::chrono::milliseconds(day.time_since_epoch()).count() + seconds * 1000 + part(14, 3);
 }
 
-// Our order is that of the numbers, in which all of 17 digits come last. Where the tool's is another one, they cannot
-// run.
+// Syzygy sorts by number, so 17-digit numbers come last. Migrations that the tool would order differently cannot run.
 void refuse_other_order(const Listing& listing, std::vector<Migration>& migrations) {
   std::string_view last;
   for (const Migration& one : migrations) {

@@ -40,12 +40,12 @@ bool is_revision_of_alembic(const FileName& name) {
 
 struct OtherTool {
   std::string_view name;
-  std::string_view what;     // its migrations are
-  std::string_view way_out;  // besides running the tool itself under syzygy exec; empty: none
+  std::string_view what;     // what its migrations are
+  std::string_view way_out;  // an alternative to syzygy exec; may be empty
   bool (*is_its)(const FileName& name);
 };
 
-// In the order in which they are asked.
+// In detection order.
 constexpr std::array kTools = {
     OtherTool{"Liquibase", "changelogs", "write them as SQL with `liquibase update-sql`",
               [](const FileName& name) {

@@ -1,5 +1,5 @@
-// other_tools.h - directories of tools that syzygy does not read, known by the names of their files, so that they are
-// refused by name and with the way out. Files of SQL that such a tool has marked: directives.h.
+// other_tools.h - recognises the directories of unsupported tools by their file names, so that the error can name the
+// tool and an alternative. For those tools' SQL directives, see directives.h.
 #pragma once
 
 #include <optional>
@@ -10,10 +10,10 @@
 
 namespace syzygy {
 
-// Why the directory as a whole cannot be read; nullopt: that is for a format to say.
+// An error if the directory belongs to an unsupported tool.
 std::optional<Error> refuse_other_tool(const Listing& listing);
 
-// Which tool has migrations of that name, such as 20240131093000_fill.rb, and is the only one to run them? Empty: none.
+// The tool that alone can run a migration with this name, such as 20240131093000_fill.rb; empty if none.
 std::string_view tool_that_runs(std::string_view name);
 
 }  // namespace syzygy

@@ -30,7 +30,7 @@ class LineFiller {
     return std::unexpected(Unfilled{from, std::string(line_.substr(from, end + 1 - from)), std::move(why)});
   }
 
-  // Up to one of the `stops`. Where `used` is false the text is only passed, and nothing in it need be set.
+  // Reads up to one of the `stops`. If `used` is false the text is only skipped, and its variables need not be set.
   Filled text(std::string_view stops, int depth, bool used) {
     std::string filled;
     while (at_ < line_.size() && !stops.contains(line_[at_])) {
@@ -99,7 +99,7 @@ class LineFiller {
     return result;
   }
 
-  // Behind the colon of ${NAME:from:length}; negative numbers count from the end.
+  // The part after the colon of ${NAME:from:length}. Negative numbers count from the end.
   std::optional<std::string> part_of(const std::string& value) {
     const auto size = static_cast<std::int64_t>(value.size());
     const auto from = number();
@@ -192,7 +192,7 @@ std::string_view without_blanks(std::string_view text) {
   return text.substr(0, text.find_last_not_of(kTemplateBlanks) + 1);
 }
 
-// "template" of `template "shared/v1.sql" .`, with the text in the quotes and what stands behind them.
+// The parts of `template "shared/v1.sql" .`: the function, the quoted argument and the rest.
 struct TemplateCall {
   std::string_view function;
   std::string argument;
@@ -227,7 +227,7 @@ std::expected<std::string, std::string> value_of_action(std::string_view action,
     return look_up(data.environment, call->argument, "is not set in the environment");
   }
   if (call && call->function == "template" && call->rest == ".") {
-    if (within.contains(call->argument)) return std::unexpected("names a file that holds itself");
+    if (within.contains(call->argument)) return std::unexpected("names a file that includes itself");
     auto shared = look_up(data.shared, call->argument, "names a file that no folder of the directory has");
     if (!shared) return shared;
     auto inner = within;
@@ -237,11 +237,11 @@ std::expected<std::string, std::string> value_of_action(std::string_view action,
     return *filled;
   }
   return std::unexpected(
-      "only tern can work out; write the SQL that it stands for (`tern print-migrations` shows it), or let tern run "
-      "under `syzygy exec`");
+      "only tern can evaluate; write the resulting SQL (`tern print-migrations` shows it), or let tern run under "
+      "`syzygy exec`");
 }
 
-// tern would stop there, too; but nothing of it runs.
+// tern would fail on an error in a comment too, but nothing in it runs.
 bool in_comment(std::string_view text, std::size_t at) {
   const std::string_view before = text.substr(0, at);
   const std::size_t opened = before.rfind("/*");

@@ -1,4 +1,4 @@
-// Plain numbered SQL: 0004_name.sql, whose way back is the part under `-- syzygy:down`, or the file 0004_name.down.sql.
+// Plain numbered SQL: 0004_name.sql. The down migration is the part below `-- syzygy:down`, or 0004_name.down.sql.
 #include <map>
 
 #include "migration/source/formats.h"
@@ -18,11 +18,11 @@ Result<Marked> read_one(const SourceFile& file, Dialect dialect, bool down, std:
   if (!marked || !down) return marked;
   if (marked->down) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
-                    "-- syzygy:down has no place in a .down.sql file, which is the way back as a whole");
+                    "-- syzygy:down is not allowed in a .down.sql file, which is already the down migration");
   }
   if (marked->depends) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
-                    "-- syzygy:depends has no place in a .down.sql file; write it in " + std::string(stem) + ".sql");
+                    "-- syzygy:depends is not allowed in a .down.sql file; write it in " + std::string(stem) + ".sql");
   }
   return marked;
 }
@@ -34,13 +34,13 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
     Script script;
     bool used = false;
   };
-  std::map<std::string, Down> downs;  // by the stem that its migration has
+  std::map<std::string, Down> downs;  // by the stem of the up migration
   for (const auto& file : listing.files) {
     const bool down = file.name.ends_with(kDown);
     if (file.name.ends_with(".up.sql")) {
       return bad_name(file,
                       "this is a name of golang-migrate's format in a directory that is read as plain; rename it to "
-                      "N_name.sql, or leave the format to be recognised");
+                      "N_name.sql, or let the format be detected");
     }
     const auto stem = std::string_view(file.name).substr(0, file.name.size() - (down ? kDown : kSql).size());
     auto named = numbered_name(stem, file);
@@ -67,7 +67,7 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
     if (migration.down) {
       return failure(ErrorCode::kFailedPrecondition, "MIGRATIONS_BAD_MARKER",
                      migration.up.path + ":" + std::to_string(migration.down->first_line - 1) +
-                         ": the way back is written twice, under -- syzygy:down and in " +
+                         ": the down migration is defined twice, under -- syzygy:down and in " +
                          down->second.file->path.string() + "; remove one of them",
                      {{"path", migration.up.path}, {"line", std::to_string(migration.down->first_line - 1)}});
     }
@@ -76,7 +76,7 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
   }
   for (const auto& [stem, down] : downs) {
     if (down.used) continue;
-    return bad_name(*down.file, "there is a way back, but no " + stem +
+    return bad_name(*down.file, "this is a down migration, but there is no " + stem +
                                     ".sql that it belongs to; add that file, or remove or rename this one");
   }
   return migrations;

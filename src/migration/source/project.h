@@ -1,5 +1,5 @@
-// project.h - what a directory says beside its migrations: whose format it has, and where the project's own settings
-// (Flyway's defaultSchema, schemas, createSchemas and table) place what its files name without a schema.
+// project.h - a directory's format, and the schemas that its tool's settings (Flyway's defaultSchema, schemas,
+// createSchemas and table) assign to unqualified names.
 #pragma once
 
 #include <string>
@@ -11,17 +11,17 @@ struct Listing;
 struct SourceOptions;
 
 struct ProjectSchemas {
-  std::string first;             // before all others of the session's search_path; empty: nothing is said
-  std::vector<std::string> all;  // it and others, which must stand before anything runs
-  bool create = true;            // those that are missing; false: that is an error
+  std::string first;             // first in the session's search_path; empty if not configured
+  std::vector<std::string> all;  // all schemas that must exist before a migration runs
+  bool create = true;            // create missing schemas; otherwise they are an error
   std::string history;           // the tool's own table, in `first`
 };
 
 struct Project {
-  std::string format;  // as formats() names it; empty: none that is known
+  std::string format;  // a name from formats(); empty if unknown
   ProjectSchemas schemas;
 };
-// Reads no disk. What is wrong with the settings is told by read_listing().
+// Does no I/O. read_listing() reports invalid settings.
 Project project_of(const Listing& listing, const SourceOptions& options);
 
 }  // namespace syzygy

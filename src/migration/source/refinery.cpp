@@ -1,5 +1,4 @@
-// refinery's files are named as Flyway's. Its history keeps a sum of each, which is Rust's SipHash-1-3 without a key
-// over the name, the version and the text.
+// refinery names its files like Flyway. Its checksum is Rust's unkeyed SipHash-1-3 of the name, version and text.
 #include <array>
 #include <bit>
 #include <charconv>

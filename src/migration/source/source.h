@@ -1,10 +1,10 @@
-// source.h - a migrations directory, read as it is.
+// source.h - reads a migrations directory, without analysing its SQL.
 //
-// The directories of a dozen tools and plain numbered SQL (docs/migrations.md; the table is in formats.cpp), recognised
-// by names and directives. Our markers stand in line comments of any of them: `--
-// syzygy:stage pre_deploy|post_deploy`, `-- syzygy:no-transaction`, `-- syzygy:depends 0002 0003|none`, `--
-// syzygy:down` (plain only), `-- syzygy:ignore[-file] RULE because REASON`; those of stage and transaction hold for the
-// direction in which they stand. Nothing is judged here.
+// Supports plain numbered SQL and the formats of a dozen tools (docs/migrations.md; formats.cpp), detected by file
+// names and directives. Syzygy's markers are line comments in any format: `-- syzygy:stage pre_deploy|post_deploy`, `--
+// syzygy:no-transaction`, `-- syzygy:depends 0002 0003|none`, `-- syzygy:down` (plain only) and `--
+// syzygy:ignore[-file] RULE because REASON`. The stage and transaction markers apply to the direction that contains
+// them.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "base/plan.h"
 #include "base/result.h"
+#include "base/step_order.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
@@ -28,11 +29,11 @@ inline constexpr std::size_t kMigrationFileBytesMax = 256u << 20;  // of one fil
 inline constexpr std::size_t kMigrationsMax = 20'000;              // in one directory
 inline constexpr std::size_t kDirectoryBytesMax = 512u << 20;      // of all its files
 
-// One direction's text: valid UTF-8, without BOM, CR and NUL. Its checksum is over exactly this text.
+// One direction's text: valid UTF-8 without BOM, CR or NUL. The checksum covers exactly this text.
 //
-// What was applied long ago need not run, only be known: one that cannot run (Java, Go, no UTF-8, a placeholder without
-// a value, a slip in a marker) says why, and that is an error only for whoever wants to run it. Its text is empty then,
-// and so is its checksum, which is compared with nothing.
+// A migration that is already applied only needs to be identified. If it cannot run (Java, Go, invalid UTF-8, a missing
+// placeholder, a bad marker), `cannot_run` says why, and that is an error only when it is pending. Its text and
+// checksum are then empty, and the checksum is not compared.
 struct Script {
   std::string text;
   std::string content;  // sha256_hex(text)
@@ -51,13 +52,13 @@ struct Migration {
   std::string name;  // "add_email"; may be empty
   Script up;
   std::optional<Script> down;
-  std::optional<std::vector<StepId>> depends;  // -- syzygy:depends; nullopt: not said. Ids as the directory spells them
-  bool repeatable = false;  // Flyway's R__: each text of it is a migration of its own, after all that have numbers
-  // Flyway's B3__, Atlas' checkpoints: does again what all before it do. A new database begins with the last of them;
-  // one that has a history never runs any.
+  std::optional<std::vector<StepId>> depends;  // -- syzygy:depends, with the directory's ids; nullopt if absent
+  bool repeatable = false;  // Flyway's R__: each version is a separate migration, after all numbered ones
+  // Flyway's B3__ or an Atlas checkpoint, which repeats all earlier migrations. A new database starts with the last
+  // baseline; one with a history never runs any.
   bool baseline = false;
-  std::string schema;          // of its names without one, by its tool's settings (Flyway); empty: `public`
-  std::string script;          // its file as its tool's history names it; empty: nobody asks
+  std::string schema;          // for unqualified names, from Flyway's settings; empty: `public`
+  std::string script;          // its file name in its tool's history; empty if not needed
   std::string checksum;        // as its tool's history has it (Flyway, Atlas)
   std::size_t statements = 0;  // as its tool's history counts them (Atlas)
 
@@ -66,33 +67,28 @@ struct Migration {
 
 struct SourceOptions {
   Dialect dialect = Dialect::kPostgres;
-  std::string format;  // "golang-migrate", "flyway", "atlas", "goose", "dbmate", "plain"; empty: recognise it
-  std::set<std::string> leave_out = {};  // files, as errors name them: for who has told of them and reads the rest
-  // What Flyway's ${NAME} and goose's environment variables stand for: as given here, else as the environment says.
-  // "flyway:user", "flyway:database", "flyway:defaultSchema": of the connection.
+  std::string format;                    // a name from formats(); empty to detect it
+  std::set<std::string> leave_out = {};  // files to skip, by the path that errors show
+  // Values for Flyway's ${NAME} and goose's variables; `placeholders` overrides `environment`. "flyway:user",
+  // "flyway:database" and "flyway:defaultSchema" describe the connection.
   std::map<std::string, std::string> placeholders = {};
   std::map<std::string, std::string> environment = {};
-  std::vector<std::string>* notes = nullptr;  // gets a line for each file that is passed over, as its tool does it
+  std::vector<std::string>* notes = nullptr;  // receives a line for each skipped file
 };
 
-// In the order of their numbers (2 before 10, whatever the width). Never empty. Errors (kInvalidArgument,
-// kFailedPrecondition, kPermissionDenied, kResourceExhausted; reasons MIGRATIONS_MISSING, _EMPTY, _UNREADABLE,
-// _TWO_OF_ONE_NUMBER, _BAD_NAME, _BAD_MARKER, _BAD_TEXT, _TOO_LARGE, _FORMAT, _CHECKSUM; metadata "path", "line") name
-// the files and the way out; all of them are exit 65.
+// Returns the migrations in numeric order (2 before 10), never none. Errors (kInvalidArgument, kFailedPrecondition,
+// kPermissionDenied, kResourceExhausted; reasons MIGRATIONS_MISSING, _EMPTY, _UNREADABLE, _TWO_OF_ONE_NUMBER,
+// _BAD_NAME, _BAD_MARKER, _BAD_TEXT, _TOO_LARGE, _FORMAT, _CHECKSUM; metadata "path", "line") name the files and a fix,
+// and map to exit code 65. Errors about one file are also lint findings: see rules/fingerprint.h before rewording one.
 Result<std::vector<Migration>> read_directory(const std::filesystem::path& directory, const SourceOptions& options);
 
 // The script's statements, with their places in its file. Errors: why it cannot run, and those of split_statements().
 Result<std::vector<Statement>> statements_of(Dialect dialect, const Script& script);
 
-// The order of ids: runs of digits by their value, all else by byte. "4" and "0004" are the same migration.
-std::weak_ordering compare_ids(std::string_view a, std::string_view b);
-inline bool same_id(const StepId& a, const StepId& b) { return compare_ids(a.value, b.value) == 0; }
-
-// The content of a text is its SHA-256, of which half tells the file where something was filled into it
-// (placeholders.h): is it the same file, whatever the values are by now?
+// Whether two checksums identify the same file, ignoring the values of its placeholders (placeholders.h).
 bool same_file(std::string_view content, std::string_view other);
 
-// Flyway's B3__ stands beside V3__: its id is "3-baseline", which comes behind 3 and before 3.1.
+// Flyway's B3__ can coexist with V3__. Its id is "3-baseline", which sorts after 3 and before 3.1.
 inline constexpr std::string_view kBaselineSuffix = "-baseline";
 
 // The migration of that id, or nullptr. REQUIRES: `migrations` as read_directory() gives them.

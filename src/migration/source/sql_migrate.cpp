@@ -10,7 +10,7 @@
 namespace syzygy {
 namespace {
 
-// The words behind "-- +migrate"; nullopt: the line is no directive.
+// The words after "-- +migrate"; nullopt if the line is not a directive.
 std::optional<std::vector<std::string>> directive(std::string_view line) {
   constexpr std::string_view kPrefix = "+migrate";
   line = trimmed(line);
@@ -40,7 +40,7 @@ class SectionReader {
 
   Result<Sections> read() {
     const std::size_t first = first_statement_at(file_.text);
-    std::size_t stray = 0;  // the first line of a statement that no section holds
+    std::size_t stray = 0;  // the first line of a statement outside any section
     for (const Line& line : lines_of(file_.text)) {
       if (const auto words = directive(line.text)) {
         if (auto done = apply(*words, line); !done) return std::unexpected(done.error());
@@ -50,10 +50,10 @@ class SectionReader {
     }
     if (up_line_ == 0) {
       return bad(1,
-                 "there is no -- +migrate Up in this file, and the directory is sql-migrate's; write it above the "
-                 "statements, or move the file elsewhere");
+                 "there is no -- +migrate Up in this file, but the directory is in sql-migrate format; add it above "
+                 "the statements, or move the file elsewhere");
     }
-    if (stray != 0) return bad(stray, "a statement stands before -- +migrate Up; put it below, or remove it");
+    if (stray != 0) return bad(stray, "a statement appears before -- +migrate Up; put it below, or remove it");
     if (begin_line_ != 0) return bad(begin_line_, "-- +migrate StatementBegin is never followed by its StatementEnd");
     return sections_;
   }
@@ -76,19 +76,21 @@ class SectionReader {
     }
     if (name != "Up" && name != "Down") {
       return bad(line.number, "\"+migrate " + printable(name) +
-                                  "\" is no directive of sql-migrate that is known; known are Up, Down, StatementBegin "
-                                  "and StatementEnd, in this spelling");
+                                  "\" is not a known sql-migrate directive; use one of Up, Down, StatementBegin and "
+                                  "StatementEnd, in this spelling");
     }
     if (begin_line_ != 0) return bad(begin_line_, "-- +migrate StatementBegin is not followed by its StatementEnd");
     if (name == "Up") {
       if (up_line_ != 0 || sections_.down_start) {
-        return bad(line.number, "a second section: put all of the way up below one -- +migrate Up, which comes first");
+        return bad(line.number,
+                   "a second section: put the whole up migration below one -- +migrate Up, which comes first");
       }
       up_line_ = line.number;
       sections_.up_no_transaction = outside;
       return {};
     }
-    if (up_line_ == 0) return bad(line.number, "-- +migrate Down stands before -- +migrate Up; put the way up first");
+    if (up_line_ == 0)
+      return bad(line.number, "-- +migrate Down appears before -- +migrate Up; put the up migration first");
     if (sections_.down_start) return bad(line.number, "a second -- +migrate Down");
     sections_.up_end = line.offset;
     sections_.down_start = std::min(line.after(), file_.text.size());
@@ -106,8 +108,8 @@ class SectionReader {
 Result<std::vector<Migration>> read_sql_migrate(const Listing& listing, const SourceOptions& options) {
   auto migrations = read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); });
   if (!migrations) return migrations;
-  // sql-migrate knows a file by its whole name: several may have one number. The first of them, by name, is that number
-  // here, and each other one is called by its name as well.
+  // sql-migrate identifies a file by its whole name, so several can share a number. The first by name gets the number
+  // as its id, and the ids of the others include their names.
   std::set<std::string> numbers;
   for (Migration& migration : *migrations) {
     const std::string number =

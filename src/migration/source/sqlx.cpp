@@ -1,5 +1,6 @@
-// sqlx's directories: 0003_name.up.sql with its 0003_name.down.sql beside 0004_name.sql, which has no way back; a file
-// that begins with `-- no-transaction` runs in none. A directory of one kind only is read as plain or golang-migrate's.
+// sqlx's directories: 0003_name.up.sql with 0003_name.down.sql, mixed with 0004_name.sql, which has no down migration.
+// A file that begins with `-- no-transaction` runs outside a transaction. A directory with only one kind of name is
+// read as plain or golang-migrate.
 #include <algorithm>
 #include <map>
 
@@ -30,11 +31,11 @@ Result<Marked> read_one(const SourceFile& file, Dialect dialect, std::string_vie
   if (!marked) return marked;
   if (marked->down && ending != ".sql") {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->down_line,
-                    "-- syzygy:down has no place here; the way back is the .down.sql file");
+                    "-- syzygy:down is not allowed here; the down migration is the .down.sql file");
   }
   if (marked->depends && ending == kDownFile) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, marked->depends_line,
-                    "-- syzygy:depends has no place in a way back; write it in the .up.sql file");
+                    "-- syzygy:depends is not allowed in a down migration; move it to the .up.sql file");
   }
   return marked;
 }
@@ -44,7 +45,7 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
   std::map<std::string, std::pair<const SourceFile*, Script>> downs;  // by step id as written
   for (const SourceFile& file : listing.files) {
     if (!file.name.contains('_')) {
-      pass_over(options, file.path, "sqlx reads only names such as 4_name.sql");
+      note_skipped(options, file.path, "sqlx reads only names such as 4_name.sql");
       continue;
     }
     const bool down = file.name.ends_with(kDownFile);
@@ -77,7 +78,7 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
   }
   if (!downs.empty()) {
     return bad_name(*downs.begin()->second.first,
-                    "there is a way back, but no " + downs.begin()->first +
+                    "this is a down migration, but there is no " + downs.begin()->first +
                         "_....up.sql that it belongs to; add that file, or remove this one");
   }
   return migrations;

@@ -1,4 +1,4 @@
-// tern's directories: 004_name.sql, whose way back stands below `---- create above / drop below ----`; a part with
+// tern's directories: 004_name.sql, with the down migration below `---- create above / drop below ----`. A section with
 // `---- tern: disable-tx ----` runs outside a transaction.
 #include <algorithm>
 
@@ -35,7 +35,7 @@ void read_tern_conf(std::string_view text, TernData& data) {
     if (!in_data || words.starts_with('#') || words.starts_with(';') || equals == std::string_view::npos) continue;
     std::string_view value = trimmed(words.substr(equals + 1));
     if (value.size() > 1 && value.front() == '"' && value.back() == '"') value = value.substr(1, value.size() - 2);
-    // Without a value the template that needs it is told.
+    // A missing value is reported by the template that needs it.
     if (auto filled = fill_tern(value, {{}, {}, data.environment})) {
       data.values[std::string(trimmed(words.substr(0, equals)))] = std::move(*filled);
     }
@@ -65,7 +65,7 @@ Sections cut_tern(const SourceFile& file) {
   return sections;
 }
 
-// What tern fills in, in strings and comments, too. The content of its text is that of both.
+// Expands templates as tern does, including in strings and comments. The checksum covers the text before and after.
 Result<Migration> read_one(const SourceFile& file, Dialect dialect, const NumberedName& named, const TernData& data) {
   const auto filled = fill_tern(file.text, data);
   if (!filled) {
@@ -92,7 +92,7 @@ Result<std::vector<Migration>> read_tern(const Listing& listing, const SourceOpt
     const std::string_view stem = std::string_view(file.name).substr(0, file.name.size() - 4);
     const auto digits = std::min(stem.find_first_not_of("0123456789"), stem.size());
     if (digits == 0 || digits + 1 >= stem.size() || stem[digits] != '_') {
-      pass_over(options, file.path, "tern reads only names such as 004_name.sql");
+      note_skipped(options, file.path, "tern reads only names such as 004_name.sql");
       continue;
     }
     const NumberedName named{std::string(stem.substr(0, digits)), std::string(stem.substr(digits + 1))};

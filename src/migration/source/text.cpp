@@ -34,9 +34,9 @@ struct File {
 };
 
 std::string way_out(int error) {
-  if (error == EACCES || error == EPERM) return "; give this user the right to read it (chmod, chown)";
-  if (error == ELOOP) return "; the symbolic links lead in a circle: replace the link by the file";
-  if (error == ENOENT) return "; a symbolic link leads nowhere: replace it by the file, or remove it";
+  if (error == EACCES || error == EPERM) return "; give this user permission to read it (chmod, chown)";
+  if (error == ELOOP) return "; the symbolic links form a loop: replace the link with the file";
+  if (error == ENOENT) return "; the symbolic link is broken: replace it with the file, or remove it";
   return "";
 }
 
@@ -77,9 +77,8 @@ Result<std::string> clean_text(std::string bytes, std::string_view path) {
   for (auto at = bytes.find('\xC2'); at != std::string::npos; at = bytes.find('\xC2', at + 1)) {
     if ((static_cast<unsigned char>(bytes[at + 1]) & 0xE0) != 0x80) continue;
     return bad(line_of(bytes, at),
-               "there is a control character from U+0080 to U+009F, which is what a Windows file has for its euro sign "
-               "and quotes once it was converted as if it were LATIN1; convert it back and rightly (iconv -f UTF-8 -t "
-               "LATIN1, then iconv -f WINDOWS-1252 -t UTF-8)");
+               "there is a control character from U+0080 to U+009F, which usually means that a Windows-1252 file was "
+               "converted as LATIN1; convert it again (iconv -f UTF-8 -t LATIN1, then iconv -f WINDOWS-1252 -t UTF-8)");
   }
   if (!bytes.contains('\r')) return bytes;
   std::string text;
@@ -89,8 +88,8 @@ Result<std::string> clean_text(std::string bytes, std::string_view path) {
       text.push_back(bytes[i]);
     } else if (i + 1 == bytes.size() || bytes[i + 1] != '\n') {
       return bad(line_of(bytes, i),
-                 "a carriage return stands without a line feed; use LF or CR LF at the end of lines, and chr(13) or "
-                 "char(13) where one is data");
+                 "a carriage return is not followed by a line feed; use LF or CR LF at the end of lines, and chr(13) "
+                 "or char(13) where one is data");
     }
   }
   return text;
@@ -116,11 +115,11 @@ Result<std::string> read_bytes(const std::filesystem::path& path) {
   const auto too_large = [&] {
     return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", shown,
                   "the file is larger than " + std::to_string(kMigrationFileBytesMax >> 20) +
-                      " MiB (the limit); split the migration, or load its data by another way");
+                      " MiB (the limit); split the migration, or load its data outside migrations");
   };
   if (static_cast<std::uintmax_t>(status.st_size) > kMigrationFileBytesMax) return too_large();
   std::string bytes;
-  bytes.resize(static_cast<std::size_t>(status.st_size) + 1);  // one more, to see a file that grows
+  bytes.resize(static_cast<std::size_t>(status.st_size) + 1);  // one extra byte detects a growing file
   std::size_t size = 0;
   while (true) {
     if (size == bytes.size()) {

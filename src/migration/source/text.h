@@ -1,7 +1,7 @@
-// text.h - one migration file's bytes as text that can be judged and sent: valid UTF-8, without BOM and CR.
+// text.h - reads a migration file as valid UTF-8 without BOM or CR.
 //
-// A line break written as CR LF becomes LF, so that a checkout on Windows has the same checksum; a CR anywhere else is
-// refused, since dropping it silently would change a literal. So what is checksummed is exactly what is applied.
+// CR LF becomes LF, so that a Windows checkout has the same checksum. Any other CR is rejected, since dropping it could
+// change a literal. The checksummed text is therefore exactly what is applied.
 #pragma once
 
 #include <filesystem>
@@ -12,8 +12,8 @@
 
 namespace syzygy {
 
-// A file's bytes, as they are. Refuses what is no regular file (a pipe would block, a directory has no text), is larger
-// than kMigrationFileBytesMax, or cannot be read. Errors: MIGRATIONS_UNREADABLE, MIGRATIONS_TOO_LARGE.
+// Reads a file's raw bytes. Rejects anything but a regular file (a pipe would block), and files larger than
+// kMigrationFileBytesMax. Errors: MIGRATIONS_UNREADABLE, MIGRATIONS_TOO_LARGE.
 Result<std::string> read_bytes(const std::filesystem::path& path);
 
 // Those bytes as text; `path` is for messages. Errors: MIGRATIONS_BAD_TEXT.

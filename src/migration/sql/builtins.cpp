@@ -6,7 +6,7 @@
 namespace syzygy {
 namespace {
 
-// Each in the order of its names.
+// Each list is sorted.
 constexpr auto kImmutable = std::to_array<std::string_view>({"abs",
                                                              "array_agg",
                                                              "array_append",

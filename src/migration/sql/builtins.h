@@ -1,8 +1,7 @@
-// builtins.h - how far the value of PostgreSQL's own functions may change, as pg_proc says it.
+// builtins.h - the volatility of PostgreSQL's built-in functions, as in pg_proc.
 //
-// Only functions that migrations call are listed; of any other one nothing is said. A name whose overloads differ has
-// the least steady one's volatility. Each name is held against a real server in the tests. Functions of the extensions
-// that make identifiers are listed as volatile, though no server knows them until they are installed.
+// Only functions that migrations commonly call are listed. An overloaded name has its most volatile overload's value.
+// The tests check each name against a real server. The ID generators of common extensions are listed as volatile.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +19,10 @@ enum class Volatility : std::uint8_t {
 
 // `name` without a schema.
 std::optional<Volatility> volatility_of(std::string_view name);
-// All that are known.
+// All listed functions of that volatility.
 std::span<const std::string_view> functions_of(Volatility volatility);
 
-// Without quotes PostgreSQL does not take it as the name of a table or column.
+// Whether the word must be quoted to be a table or column name.
 bool is_reserved_word(std::string_view name);
 
 }  // namespace syzygy

@@ -44,7 +44,7 @@ void Clauses::read_lines(std::string_view statement) {
 
 // ALTER TABLE [IF EXISTS] [ONLY] name [*] command, command
 bool Clauses::read_head() {
-  bool object = false;  // its kind is behind us
+  bool object = false;  // the object kind has been read
   for (auto token = lexer_.next_visible(); token; previous_ = *token, token = lexer_.next_visible()) {
     if (!object) {
       if (token->is("FOREIGN") || token->is("MATERIALIZED")) continue;

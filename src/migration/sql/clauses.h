@@ -1,5 +1,5 @@
-// clauses.h - where the clauses of a statement begin: the commands of an ALTER TABLE, the elements of a CREATE TABLE,
-// the objects of a DROP, the lines of a DO block. offset_of() of one action after the other, in one pass over the text.
+// clauses.h - finds where a statement's clauses begin: the subcommands of ALTER TABLE, the elements of CREATE TABLE,
+// the objects of DROP and the lines of a DO block. It computes offset_of() for many actions in one pass.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ class Clauses {
 
   void read_lines(std::string_view statement);
   bool read_head();  // of ALTER, up to its first command
-  bool read_next();  // false: there is no other one
+  bool read_next();  // false if there are no more clauses
   void look(const Lexeme& token);
 
   Kind kind_ = Kind::kOne;

@@ -14,11 +14,11 @@ namespace {
 
 using namespace postgres;
 
-constexpr std::size_t kConditionBytesMax = 64 << 10;  // of a text: a longer one is not kept, and not known
-constexpr std::size_t kTextDepthMax = 4'096;          // more than a parser's tree has
-constexpr int kStepsMax = 10'000;                     // of one comparison: beyond, it cannot be told
+constexpr std::size_t kConditionBytesMax = 64 << 10;  // a longer condition is treated as unknown
+constexpr std::size_t kTextDepthMax = 4'096;          // more than any parse tree has
+constexpr int kStepsMax = 10'000;                     // per comparison; beyond it the answer is "unknown"
 
-// Casts to text say nothing that matters here; PostgreSQL itself adds them when it shows a CHECK.
+// Casts to text are irrelevant here; PostgreSQL adds them itself when it prints a CHECK.
 const JsonValue& without_casts(const JsonValue& expression) {
   const JsonValue* inner = &expression;
   while (inner->contains("TypeCast")) {
@@ -82,7 +82,7 @@ std::string operator_of(const JsonValue& expression) {
   return names.size() == 1 ? string_of(names.front()) : std::string();
 }
 
-// "flour" is one of these constants.
+// `subject` is one of these constants.
 struct OneOf {
   std::string subject;
   std::set<std::string> values;
@@ -122,7 +122,7 @@ std::optional<OneOf> one_of(const JsonValue& condition) {
   return found;
 }
 
-// "grams" is at most, or at least, this.
+// `subject` is at most, or at least, `value`.
 struct Bound {
   std::string subject;
   double value = 0;
@@ -192,7 +192,7 @@ class Comparison {
   }
 
  private:
-  // Nullptr: it is no AND. BETWEEN is two bounds.
+  // Nullptr if the condition is not an AND. BETWEEN counts as two bounds.
   const JsonValue* parts_of_and(const JsonValue& condition) {
     const auto& joined = child(condition, "BoolExpr");
     if (view(joined, "boolop") == "AND_EXPR") return &list(joined, "args");

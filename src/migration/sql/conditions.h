@@ -1,7 +1,7 @@
-// conditions.h - does every row that one CHECK lets in pass another one?
+// conditions.h - decides whether every row that passes one CHECK also passes another.
 //
-// Known are lists of values (IN, =, = ANY), bounds, BETWEEN, and what AND and OR make of them; of all else only that a
-// condition implies itself. "No" means that it cannot be told. Pure.
+// It understands value lists (IN, =, = ANY), bounds, BETWEEN, AND and OR. Any other condition implies only itself.
+// False means "not proved". Pure.
 #pragma once
 
 #include <string>
@@ -11,12 +11,12 @@
 
 namespace syzygy {
 
-// A CHECK's expression as a text: the same for the same condition, wherever and however it is laid out.
+// A canonical text for a CHECK's expression, independent of its location and formatting.
 std::string condition_text(const JsonValue& expression);
 
-// Of two such texts. An empty one is a condition that is not known.
+// Takes two results of condition_text(). An empty one is an unknown condition.
 bool implies(const std::string& stands, const std::string& wanted);
-// It says "column IS NOT NULL", alone or within AND.
+// Whether the condition includes "column IS NOT NULL", alone or within AND.
 bool keeps_null_out(const std::string& condition, std::string_view column);
 // The same condition after RENAME COLUMN.
 std::string with_column_renamed(std::string condition, std::string_view from, std::string_view to);

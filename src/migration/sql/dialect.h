@@ -1,5 +1,4 @@
-// dialect.h - which database's SQL a text is written in. It decides how the text is cut into statements and what they
-// mean; nothing else in the plan depends on it.
+// dialect.h - the SQL dialect of a text. It determines only how statements are split and analysed.
 #pragma once
 
 #include <cstdint>

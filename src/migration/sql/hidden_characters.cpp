@@ -9,7 +9,7 @@
 namespace syzygy {
 namespace {
 
-enum class Where : std::uint8_t { kAnywhere, kBareNames };  // in a quoted name some are the author's spelling
+enum class Where : std::uint8_t { kAnywhere, kBareNames };  // kBareNames: allowed in quoted names
 
 struct Range {
   char32_t first, last;
@@ -60,7 +60,7 @@ struct Character {
   std::size_t size = 1;
 };
 
-// What is no UTF-8 is one character for each byte, and none of those above.
+// Invalid UTF-8 counts as one ordinary character per byte.
 Character character_at(std::string_view text, std::size_t at) {
   const auto byte = [&](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U; };
   const unsigned first = byte(at);
@@ -92,7 +92,7 @@ std::optional<HiddenCharacter> in_name(const Lexeme& token) {
     const std::size_t next = at + here.size;
     const auto range = std::ranges::find_if(
         kRanges, [&](const Range& one) { return one.first <= here.value && here.value <= one.last; });
-    const bool joins = here.value == 0x200C || here.value == 0x200D;  // letters of several scripts, and emoji
+    const bool joins = here.value == 0x200C || here.value == 0x200D;  // joiners, used by several scripts and by emoji
     const bool spelled =
         (joins && at > 0 && is_foreign(text, at - 1) && is_foreign(text, next)) ||
         (token.kind == LexemeKind::kQuotedName && range != kRanges.end() && range->where == Where::kBareNames);
@@ -105,7 +105,7 @@ std::optional<HiddenCharacter> in_name(const Lexeme& token) {
   return std::nullopt;
 }
 
-// "$tag$" of a string in dollar quotes; 0: it is in others.
+// The length of a dollar-quoted string's "$tag$"; 0 for other strings.
 std::size_t dollar_tag(std::string_view text) {
   const auto end = text.starts_with('$') ? text.find('$', 1) : std::string_view::npos;
   return end == std::string_view::npos || text.size() < 2 * (end + 1) ? 0 : end + 1;
@@ -119,7 +119,7 @@ std::optional<Code> code_in(std::string_view statement) {
   Lexer lexer(Dialect::kPostgres, statement);
   const Lexeme verb = lexer.next_visible().value_or(Lexeme{});
   bool routine = verb.is("DO");
-  bool ours = true;  // PL/pgSQL, unless it says another language
+  bool ours = true;  // PL/pgSQL, unless another language is named
   std::optional<Code> code;
   Lexeme before = verb;
   for (auto token = lexer.next_visible(); token; before = *token, token = lexer.next_visible()) {
@@ -146,7 +146,7 @@ std::optional<HiddenCharacter> look(Dialect dialect, std::string_view text) {
 }  // namespace
 
 std::optional<HiddenCharacter> hidden_character(Dialect dialect, std::string_view text) {
-  unsigned char bits = 0;  // of all bytes, which are looked at many at a time
+  unsigned char bits = 0;  // the OR of all bytes, which the compiler vectorises
   for (const char c : text) bits |= static_cast<unsigned char>(c);
   if (bits < 0x80) return std::nullopt;
   if (auto found = look(dialect, text)) return found;

@@ -1,8 +1,8 @@
-// hidden_characters.h - characters that look like others, or like none, where SQL has names and operators.
+// hidden_characters.h - finds invisible and look-alike characters outside strings and comments.
 //
-// A no-break space, a zero-width one, a soft hyphen, a curly quote or a dash comes with a text that was copied from a
-// document. PostgreSQL takes each for a letter: "loaf" with one of them behind it is another table, that nobody finds.
-// In strings and comments they are the author's text; the code of a routine in dollar quotes is code. Pure; any bytes.
+// Text copied from a document can contain no-break or zero-width spaces, soft hyphens, curly quotes and dashes.
+// PostgreSQL treats each as a letter, so a name that contains one looks right but is a different name. Dollar-quoted
+// routine bodies are checked as code. Pure; accepts any bytes.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +21,7 @@ struct HiddenCharacter {
   std::string instead;     // "a space", "nothing"
 };
 
-// The first of the text; nullopt: there is none.
+// The first such character; nullopt if there is none.
 std::optional<HiddenCharacter> hidden_character(Dialect dialect, std::string_view text);
 
 }  // namespace syzygy

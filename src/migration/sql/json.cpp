@@ -50,9 +50,8 @@ char* write_utf8(std::uint32_t code, char* to) {
 
 }  // namespace
 
-// The text ends with a NUL, at which every loop stops. Escapes are resolved in their place: what they stand for is
-// shorter. Where it stands is handed from function to function, and never kept: a member would be read again after each
-// character that is written.
+// The text ends with a NUL, which stops every loop. Escapes are decoded in place, since the result is shorter. The
+// position is passed between functions instead of being a member, which the compiler would reload after each write.
 class JsonReader {
  public:
   JsonReader(char* text, std::size_t size, std::size_t depth_max, std::vector<JsonValue>& values)
@@ -61,7 +60,7 @@ class JsonReader {
   bool all() {
     char* at = begin_;
     std::size_t depth = 0;
-    std::size_t around = 0;  // the object or array that is open; meanwhile its span counts back to the one around it
+    std::size_t around = 0;  // the open object or array; its span temporarily points back to its parent
     std::string_view key;
     while (true) {
       at = skip_space(at);
@@ -74,7 +73,7 @@ class JsonReader {
         ++outer.size_;
         outer.last_ = static_cast<std::uint32_t>(index - around);
       }
-      bool goes_on = false;  // with another value in the open one
+      bool goes_on = false;  // another value follows in the open container
       if (*at == '{' || *at == '[') {
         if (depth++ == depth_max_) {
           too_deep_ = true;
@@ -117,7 +116,7 @@ class JsonReader {
     return at;
   }
 
-  // These return where it goes on behind what they read; nullptr: there is no such thing.
+  // These return the position after what they read, or nullptr on a syntax error.
   char* member_name(char* at, std::string_view& name) const {
     at = skip_space(at);
     at = *at == '"' ? string(at, name) : nullptr;
@@ -166,7 +165,7 @@ class JsonReader {
     return first >= '0' && first <= '9' ? at : nullptr;
   }
 
-  // REQUIRES: it stands at the quote.
+  // REQUIRES: `at` points to the opening quote.
   char* string(char* at, std::string_view& text) const {
     char* const begin = ++at;
     at = end_of_run(at);
@@ -185,7 +184,7 @@ class JsonReader {
     return at + 1;
   }
 
-  // Writes what it stands for.
+  // Writes the decoded character.
   char* escape(char* at, char*& to) const {
     ++at;
     const char kind = *at++;
@@ -197,7 +196,7 @@ class JsonReader {
     }
     auto code = kind == 'u' ? unit(at) : std::nullopt;
     if (!code) return nullptr;
-    if (*code >= 0xD800 && *code < 0xE000) {  // half a character
+    if (*code >= 0xD800 && *code < 0xE000) {  // a surrogate
       if (*code >= 0xDC00 || at[0] != '\\' || at[1] != 'u') return nullptr;
       at += 2;
       const auto second = unit(at);
@@ -244,7 +243,7 @@ void JsonTree::Leave::operator()(Room* room) const {
 
 std::expected<JsonTree, JsonTree::Refusal> JsonTree::read(std::string_view text, std::size_t depth_max) {
   if (text.size() > std::numeric_limits<std::uint32_t>::max()) return std::unexpected(Refusal::kNoJson);
-  constexpr std::size_t kBytesOfValue = 12;  // more or less, as PostgreSQL's parser writes
+  constexpr std::size_t kBytesOfValue = 12;  // typical for the output of PostgreSQL's parser
   JsonTree tree;
   tree.room_.reset((kept() ? std::move(kept()) : std::make_unique<Room>()).release());
   auto& [copy, values] = *tree.room_;

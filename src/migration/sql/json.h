@@ -1,8 +1,7 @@
-// json.h - a JSON text as a tree that views it: for what PostgreSQL's parser answers, a hundred thousand times in a
-// large directory.
+// json.h - a fast read-only JSON tree for the output of PostgreSQL's parser, of which a large directory has 100,000.
 //
-// The values stand in one row, each before what it holds; names and texts stay where they were. So a tree costs little
-// more than one look at its text. Any bytes give an answer. A value lives as long as its tree, also when that is moved.
+// Values are stored in one array in pre-order, and names and strings point into the text, so parsing costs little more
+// than one scan. Accepts any bytes. A value lives as long as its tree, even if the tree is moved.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +19,7 @@ class JsonValue {
  public:
   enum class Kind : std::uint8_t { kNull, kBool, kNumber, kString, kArray, kObject };
 
-  // Over what an object or an array holds.
+  // Iterates over the children of an object or array.
   class Iterator {
    public:
     using iterator_category = std::forward_iterator_tag;
@@ -52,13 +51,13 @@ class JsonValue {
   [[nodiscard]] bool is_array() const { return kind_ == Kind::kArray; }
   [[nodiscard]] bool is_string() const { return kind_ == Kind::kString; }
   [[nodiscard]] bool is_true() const { return kind_ == Kind::kBool && text_[0] == 't'; }
-  // A string's text; of a number, true, false and null how they are written.
+  // A string's value, or the source text of a number, true, false or null.
   [[nodiscard]] std::string_view text() const {
     return is_object() || is_array() ? std::string_view() : std::string_view(text_, size_);
   }
-  [[nodiscard]] std::optional<std::int64_t> number() const;  // nullopt: it is none, or no whole one
+  [[nodiscard]] std::optional<std::int64_t> number() const;  // nullopt unless it is an integer
 
-  // The name under which it stands in its object; empty in an array.
+  // Its key in the enclosing object; empty in an array.
   [[nodiscard]] std::string_view key() const { return {key_, key_size_}; }
   [[nodiscard]] const JsonValue* find(std::string_view key) const {
     if (!is_object()) return nullptr;
@@ -73,11 +72,11 @@ class JsonValue {
   [[nodiscard]] bool empty() const { return size() == 0; }
   [[nodiscard]] Iterator begin() const { return Iterator(this + 1); }
   [[nodiscard]] Iterator end() const { return Iterator(this + span_); }
-  // REQUIRES: it holds that many.
+  // REQUIRES: not empty.
   [[nodiscard]] const JsonValue& front() const { return this[1]; }
   [[nodiscard]] const JsonValue& back() const { return this[last_]; }
 
-  // Every object below it, in the order written; `visit` gets its key, and says whether to look inside.
+  // Visits every descendant object in order. `visit` gets the key and the object, and returns whether to descend.
   template <class Visit>
   void walk(const Visit& visit) const {
     for (const JsonValue *value = this + 1, *const behind = this + span_; value != behind;) {
@@ -90,9 +89,9 @@ class JsonValue {
 
   const char* key_ = nullptr;
   const char* text_ = nullptr;
-  std::uint32_t size_ = 0;  // of the text; or how many it holds
-  std::uint32_t span_ = 1;  // how many values it is, with all that stand in it
-  std::uint32_t last_ = 0;  // where the last that it holds begins, counted from itself
+  std::uint32_t size_ = 0;  // the text's length, or the number of children
+  std::uint32_t span_ = 1;  // the number of values in its subtree, including itself
+  std::uint32_t last_ = 0;  // the offset of its last child from itself
   std::uint16_t key_size_ = 0;
   Kind kind_ = Kind::kNull;
 };
@@ -101,12 +100,12 @@ class JsonTree {
  public:
   enum class Refusal : std::uint8_t { kNoJson, kTooDeep };
 
-  // `depth_max`: of arrays and objects in each other; beyond, it is kTooDeep.
+  // Nesting deeper than `depth_max` gives kTooDeep.
   static std::expected<JsonTree, Refusal> read(std::string_view text, std::size_t depth_max);
 
   JsonTree() = default;  // its root is null
   [[nodiscard]] const JsonValue& root() const;
-  // From here on the tree is what stands in one of its values.
+  // Makes one of the tree's values its root.
   void enter(const JsonValue& value) { root_ = &value; }
 
  private:
@@ -117,8 +116,7 @@ class JsonTree {
   struct Leave {
     void operator()(Room* room) const;
   };
-  // Each thread keeps the last tree's room for the next: they come and go by the hundred thousand, and memory of their
-  // size is slow to get and to give back.
+  // Each thread reuses the last tree's buffers, because allocating and freeing them for every statement is slow.
   static std::unique_ptr<Room>& kept();
 
   std::unique_ptr<Room, Leave> room_;

@@ -7,7 +7,7 @@
 namespace syzygy {
 namespace {
 
-// What a byte can be, looked up: each byte of a directory is asked about several times.
+// A lookup table of byte classes. Each byte of a directory is classified several times.
 constexpr std::uint8_t kSpaceByte = 1, kDigitByte = 2, kWordByte = 4, kDollarByte = 8;
 constexpr auto kBytes = [] {
   std::array<std::uint8_t, 256> bytes{};
@@ -76,7 +76,7 @@ Lexeme Lexer::escape_string(std::size_t open) {
     if (pair || text_[i] != '\'') {
       i += pair ? 2 : 1;
     } else {
-      // A literal goes on after white space (and line comments) that contains a line break, still with escapes.
+      // A literal continues, still with escapes, after whitespace (and line comments) that contains a line break.
       std::size_t next = i + 1;
       bool broken = false;
       while (next < text_.size()) {

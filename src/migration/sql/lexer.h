@@ -1,9 +1,7 @@
-// lexer.h - a text as tokens of a dialect: exactly enough of the lexical grammar to know what is a string, a comment, a
-// quoted name, and where a statement ends.
+// lexer.h - tokenises SQL just enough to recognise strings, comments, quoted names and statement ends.
 //
-// Works on any bytes, in one pass, without copying: tokens view the text, which must outlive them. What never ends (a
-// string, a comment) is one kUnterminated token up to the end. PostgreSQL is read as with standard_conforming_strings
-// on.
+// Accepts any bytes, in one pass and without copying: tokens point into the text, which must outlive them. An
+// unterminated string or comment is one kUnterminated token. Assumes that standard_conforming_strings is on.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +23,7 @@ enum class LexemeKind : std::uint8_t {
   kSemicolon,
   kOpen,         // (
   kClose,        // )
-  kBackslash,    // outside of strings only psql knows it
+  kBackslash,    // outside strings, a psql command
   kLineComment,  // without the line break
   kBlockComment,
   kUnterminated,
@@ -40,7 +38,7 @@ struct Lexeme {
   [[nodiscard]] bool is_comment() const {
     return kind == LexemeKind::kLineComment || kind == LexemeKind::kBlockComment;
   }
-  // True for this word, whatever its case; `word` in capitals.
+  // Case-insensitive comparison with `word`, which must be uppercase.
   [[nodiscard]] bool is(std::string_view word) const;
 };
 

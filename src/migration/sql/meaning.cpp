@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/meanings.h"

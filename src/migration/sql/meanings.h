@@ -1,4 +1,5 @@
-// meanings.h - read_meaning() of each statement of a script, in less time: PostgreSQL's parser gets several at once.
+// meanings.h - read_meaning() for a whole script. It is faster, because PostgreSQL's parser takes statements in
+// batches.
 #pragma once
 
 #include <vector>

@@ -20,9 +20,9 @@ class Stop {
     }
   }
 
-  [[nodiscard]] std::size_t at() const { return at_; }  // where the statement ends: behind the last
+  [[nodiscard]] std::size_t at() const { return at_; }  // past the last token at the end of the statement
   [[nodiscard]] std::string_view text() const { return text_; }
-  // True for a word, whatever its case, or a sign; empty: for whatever there is.
+  // Whether token `i` is this word (in any case) or symbol. An empty `word` matches anything.
   [[nodiscard]] bool is(std::size_t i, std::string_view word) const {
     if (i >= tokens_.size()) return word.empty();
     return word.empty() || tokens_[i].is(word) || tokens_[i].text == word;
@@ -33,12 +33,12 @@ class Stop {
     return i < tokens_.size() ? std::string(tokens_[i].text) : std::string();
   }
 
-  // The text with `with` in place of the tokens from `first` up to `behind`.
+  // The text with the tokens in [first, behind) replaced by `with`.
   [[nodiscard]] std::string replaced(std::size_t first, std::size_t behind, std::string_view with = {}) const {
     return std::string(text_.substr(0, begin(first))) + " " + std::string(with) + " " +
            std::string(text_.substr(behind > first ? end(behind - 1) : begin(first)));
   }
-  // The last such word in front of `behind`; the place itself where there is none.
+  // The last occurrence of the word before `behind`; the stop position if there is none.
   [[nodiscard]] std::size_t last(std::string_view word, std::size_t behind) const {
     for (std::size_t i = behind; i-- > 0;) {
       if (is(i, word)) return i;
@@ -53,7 +53,7 @@ class Stop {
     }
     return tokens_.size();
   }
-  // The end of the parentheses that it stands in, or of the statement.
+  // The end of the enclosing parentheses, or of the statement.
   [[nodiscard]] std::size_t end_of_group(std::size_t from) const {
     int depth = 0;
     for (std::size_t i = from; i < tokens_.size(); ++i) {
@@ -62,7 +62,7 @@ class Stop {
     }
     return tokens_.size();
   }
-  // Which it is of the commands that the statement lists.
+  // The index of the subcommand that contains the token.
   [[nodiscard]] std::size_t command(std::size_t at) const {
     std::size_t commas = 0;
     int depth = 0;
@@ -89,8 +89,7 @@ class Stop {
   std::size_t at_ = 0;
 };
 
-// --- how 15 writes it; empty: this is not what it looked like
-// ----------------------------------------------------------
+// --- rewrites into PostgreSQL 15 syntax; each returns an empty string if it does not apply ---
 
 using Rewrite = std::string (*)(const Stop& stop);
 
@@ -125,12 +124,12 @@ std::string default_method(const Stop& stop) { return stop.replaced(stop.at(), s
 std::string some_zone(const Stop& stop) { return stop.replaced(stop.at(), stop.at() + 1, "TIME ZONE 'x'"); }
 std::string tables(const Stop& stop) { return stop.replaced(stop.at(), stop.at() + 2, "TABLES"); }
 
-// For who reads the column it is another value from then on, and the table is written anew.
+// Readers see a different value afterwards, and the table is rewritten.
 std::string set_expression(const Stop& stop) {
   return stop.is(stop.at() + 1, "AS") ? stop.replaced(stop.at(), stop.at() + 2, "DEFAULT") : std::string();
 }
 
-// It is computed when it is read: for what is stored, and for who writes, it is as a column that fills itself.
+// A virtual column is computed on read. For storage and writers it behaves like a column with a default.
 std::string virtual_column(const Stop& stop) {
   const std::size_t at = stop.at();
   const std::size_t open = stop.opening(at - 1);
@@ -139,7 +138,7 @@ std::string virtual_column(const Stop& stop) {
   return stop.replaced(open - 3, stop.is(at, "VIRTUAL") ? at + 1 : at, "DEFAULT 0");
 }
 
-// What is not enforced keeps nothing out: on a table that is there it is as if it was not added.
+// An unenforced constraint rejects nothing, so on an existing table it is treated as not added.
 std::string not_enforced(const Stop& stop) {
   const std::size_t at = stop.at();
   if (!stop.is(0, "ALTER") || stop.is(at - 3, "CONSTRAINT")) return without_both(stop);
@@ -186,7 +185,7 @@ std::string is_json(const Stop& stop) {
   return stop.is(first, "IS") ? stop.replaced(first, behind, "= 'IS JSON'") : std::string();
 }
 
-// The call around the place, whose parentheses hold more than arguments.
+// The enclosing call, whose parentheses contain more than plain arguments.
 std::string json_call(const Stop& stop) {
   int depth = 0;
   for (std::size_t i = stop.at(); i-- > 0;) {
@@ -205,8 +204,8 @@ std::string json_call(const Stop& stop) {
 
 std::string here(const Stop& stop) { return std::string(stop.text()) + " here"; }
 
-// The statement begins with `verb`, stops at `at`, between `before` and `next`, and has `holds` in front of that;
-// empty: whatever.
+// A Sign matches if the statement begins with `verb`, contains `holds`, and then stops at `at`, between `before` and
+// `next`. Empty fields match anything.
 constexpr std::string_view kSetExpression = "ALTER COLUMN ... SET EXPRESSION";
 
 struct Sign {
@@ -274,7 +273,7 @@ constexpr std::array kSigns = {
     Sign{"", "CONFLICT", "DO", "SELECT", 19, "ON CONFLICT ... DO SELECT", nothing},
 };
 
-// 0x1F, 0o17, 0b1, 1_000, which 15 takes for a number with something behind it.
+// 0x1F, 0o17, 0b1 or 1_000, which PostgreSQL 15 reads as a number with trailing junk.
 bool is_newer_number(std::string_view text) {
   if (text.empty() || text.front() < '0' || text.front() > '9') return false;
   const auto end = std::min(text.find_first_not_of("0123456789"), text.size());
@@ -307,7 +306,7 @@ std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t 
       is_newer_number(statement.substr(std::min(stopped_at, statement.size())))) {
     return NewerSyntax{16, "a number such as 0x1F or 1_000", stop.replaced(at, at + 1, "1")};
   }
-  if (message.ends_with("constraints cannot be marked NO INHERIT")) {  // said without a place
+  if (message.ends_with("constraints cannot be marked NO INHERIT")) {  // this error has no position
     for (std::size_t i = 0; stop.begin(i) < statement.size(); ++i) {
       if (stop.is(i, "NO") && stop.is(i + 1, "INHERIT")) {
         return NewerSyntax{18, "ALTER CONSTRAINT ... NO INHERIT", stop.replaced(i, i + 2)};

@@ -1,8 +1,7 @@
-// newer_syntax.h - what a statement that PostgreSQL 15's grammar stopped at has of later versions.
+// newer_syntax.h - recognises syntax from later versions where PostgreSQL 15's grammar stops.
 //
-// The parser is libpg_query's, which knows PostgreSQL 15. A statement of 16 or later is no mistake of its author: where
-// the place it stopped at is known to be such syntax, the statement is read as 15 would write it, which does the same
-// to the schema and to the code that uses it; where there is no such way, that is said instead. Pure.
+// Such a statement is valid, so it is rewritten into PostgreSQL 15 syntax with the same effect on the schema and on
+// application code, and analysed in that form. If there is no equivalent, the result names the feature instead. Pure.
 #pragma once
 
 #include <cstddef>
@@ -15,18 +14,15 @@ namespace syzygy {
 struct NewerSyntax {
   int since = 0;          // PostgreSQL's major version
   std::string_view what;  // "MERGE ... RETURNING"
-  std::string older;      // the whole statement without this place; only to be read. Empty: 15 has nothing like it
-  // The command of ALTER TABLE, from 0, whose SET DEFAULT stands for SET EXPRESSION.
+  std::string older;      // the rewritten statement, for analysis only; empty if there is no equivalent
+  // The index of the ALTER TABLE subcommand whose SET DEFAULT represents SET EXPRESSION.
   std::optional<std::size_t> sets_expression = {};
 };
 
-// `stopped_at`: the byte that the parser names, with its `message`. nullopt: nothing that is known.
+// `stopped_at` and `message` come from the parser's error. Nullopt if no newer syntax is recognised.
 std::optional<NewerSyntax> newer_syntax(std::string_view statement, std::size_t stopped_at, std::string_view message);
 
-// What tells that it is written for MySQL or MariaDB: "ENGINE=", "`names`". Empty: nothing does.
+// Evidence that the statement is for MySQL or MariaDB, such as "ENGINE="; empty if there is none.
 std::string_view sign_of_mysql(std::string_view statement);
-
-// Begins the note of such a statement.
-inline constexpr std::string_view kForMysql = "is written for MySQL or MariaDB";
 
 }  // namespace syzygy

@@ -1,4 +1,4 @@
-// place_counter.h - turns rising offsets into places, in one pass over the text.
+// place_counter.h - converts ascending offsets to lines and columns in one pass over the text.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ class PlaceCounter {
  public:
   PlaceCounter(std::string_view text, Place start) : text_(text), place_(start) {}
 
-  // REQUIRES: no offset before the last one.
+  // REQUIRES: `offset` is not less than the previous one.
   Place advance(std::size_t offset) {
     std::string_view passed = text_.substr(position_, offset - position_);
     position_ = offset;

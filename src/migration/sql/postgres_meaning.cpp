@@ -1,6 +1,4 @@
-// A PostgreSQL statement as libpg_query's tree has it: its family's reader is found by the name of its node.
-#include <pg_query.h>
-
+// Reads a PostgreSQL statement from libpg_query's tree, dispatching on the node name.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -13,17 +11,16 @@
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/readers.h"
-#include "migration/sql/syntax_error.h"
 
 namespace syzygy {
 namespace postgres {
 namespace {
 
-// Of newer syntax in one statement, and of its bytes in all readings; beyond, it is not understood.
+// Limits on rewrites of newer syntax per statement, and on the total bytes reparsed. Beyond them it is not understood.
 constexpr std::size_t kNewerPlacesMax = 100;
 constexpr std::size_t kReadAgainMax = 4 << 20;
 
-constexpr std::size_t kTogetherBytesMax = 4 << 10;  // of the statements that are parsed at once: their tree stays small
+constexpr std::size_t kTogetherBytesMax = 4 << 10;  // per batch of statements, to keep the tree small
 
 const std::unordered_map<std::string_view, Reader>& readers() {
   static const std::unordered_map<std::string_view, Reader> kReaders = [] {
@@ -57,8 +54,8 @@ Meaning read_tree(const JsonValue& tree, std::string_view statement, int depth) 
   return meaning;
 }
 
-// The parser saw each statement where it begins, and so between the same semicolons: it read what it would have read of
-// each alone.
+// Whether the parser found each statement at its expected offset, in which case parsing the batch equals parsing each
+// one.
 bool are_all(const JsonValue& parsed, const std::vector<std::size_t>& begins) {
   return std::ranges::equal(parsed, begins, [](const JsonValue& one, std::size_t begin) {
     return one.contains("stmt") && number(one, "stmt_location") == static_cast<std::int64_t>(begin);
@@ -67,11 +64,12 @@ bool are_all(const JsonValue& parsed, const std::vector<std::size_t>& begins) {
 
 }  // namespace
 
-Action act(ActionKind kind, ObjectName object, std::string note) {
+Action act(ActionKind kind, ObjectName object, ActionDetail detail, std::string detail_text) {
   Action action;
   action.kind = kind;
   action.object = std::move(object);
-  action.note = std::move(note);
+  action.detail = detail;
+  action.detail_text = std::move(detail_text);
   return action;
 }
 
@@ -82,12 +80,12 @@ void refused_in_transaction(Meaning& meaning, std::string what) {
 
 void read_statement(const JsonValue& statement, Meaning& meaning) {
   if (statement.empty()) {
-    meaning.actions.push_back(act(ActionKind::kUnknown, {}, "holds no statement"));
+    meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kEmptyStatement));
     return;
   }
   const auto found = readers().find(statement.front().key());
   if (found == readers().end()) {
-    meaning.actions.push_back(act(ActionKind::kUnknown, {}, "is a kind of statement that is not classified"));
+    meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kUnclassified));
     return;
   }
   found->second(statement.front(), meaning);
@@ -96,11 +94,11 @@ void read_statement(const JsonValue& statement, Meaning& meaning) {
 Meaning read_nested(std::string_view statement, int depth) {
   Meaning meaning;
   auto tree = parse_postgres(statement);
-  // Newer syntax, place by place: the grammar names the first that it does not know.
+  // Rewrite newer syntax one occurrence at a time, since the parser reports only the first.
   std::string older;
   const std::optional<NotParsed> refused = tree ? std::nullopt : std::optional(tree.error());
   std::optional<NewerSyntax> newer;
-  std::vector<std::size_t> expressions;  // commands that set one
+  std::vector<std::size_t> expressions;  // subcommands that are SET EXPRESSION
   for (std::size_t read = 0; !tree && tree.error().why == NotParsed::Why::kSyntax && read < kReadAgainMax;) {
     const std::string_view text = older.empty() ? statement : older;
     read += text.size() + kReadAgainMax / kNewerPlacesMax;
@@ -117,35 +115,29 @@ Meaning read_nested(std::string_view statement, int depth) {
     const Lexeme first = lexer.next_visible().value_or(Lexeme{});
     if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
         first.is("START")) {
-      meaning.actions.push_back(act(ActionKind::kCommit, {}, std::string(first.text)));
+      meaning.actions.push_back(
+          act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, std::string(first.text)));
       return meaning;
     }
     const NotParsed& error = *refused;
     meaning.stopped_at = error.position;
     if (error.why != NotParsed::Why::kSyntax) {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {}, error.message));
+      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kNotParsed, error.message));
     } else if (newer && newer->older.empty()) {
-      const std::string since = "PostgreSQL " + std::to_string(newer->since);
-      meaning.actions.push_back(act(ActionKind::kUnknown, {},
-                                    "is judged by PostgreSQL " PG_MAJORVERSION "'s grammar, and looks like " +
-                                        std::string(newer->what) + ", which came with " + since + " (" + error.message +
-                                        "): nothing can be said of it"));
-      meaning.actions.back().new_name = since;  // for the advice
+      Action action = act(ActionKind::kUnknown, {}, ActionDetail::kNewerSyntax, error.message);
+      action.type = newer->what;
+      action.new_name = "PostgreSQL " + std::to_string(newer->since);
+      meaning.actions.push_back(std::move(action));
     } else if (const std::string_view sign = sign_of_mysql(statement); !sign.empty()) {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {},
-                                    std::string(kForMysql) + " (" + std::string(sign) +
-                                        "), and Syzygy applies SQL to PostgreSQL and SQLite. Let the tool that these "
-                                        "files are for run them, once for all clusters, under syzygy exec"));
+      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kMysqlSyntax, std::string(sign)));
     } else {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {},
-                                    std::string(kSyntaxErrorNote) + " " PG_MAJORVERSION "'s grammar (" + error.message +
-                                        "): mend it, unless it is newer syntax"));
+      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kSyntaxError, error.message));
     }
     return meaning;
   }
   meaning = read_tree(tree->root(), older.empty() ? statement : older, depth);
   for (const std::size_t command : expressions) {
-    if (command < meaning.actions.size()) meaning.actions[command].note = kSetsExpression;
+    if (command < meaning.actions.size()) meaning.actions[command].detail = ActionDetail::kSetExpression;
   }
   return meaning;
 }

@@ -7,8 +7,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/escaping.h"
 #include "base/name.h"
-#include "base/shown.h"
 
 namespace syzygy {
 namespace {
@@ -25,13 +25,13 @@ std::size_t byte_of_character(std::string_view text, int position) {
   return i;
 }
 
-NotParsed too_deep() { return {NotParsed::Why::kTooDeep, "the statement is nested too deep to judge", 0}; }
+NotParsed too_deep() { return {NotParsed::Why::kTooDeep, "the statement is nested too deeply to analyse", 0}; }
 
 std::unexpected<NotParsed> unreadable_answer() {
   return std::unexpected(NotParsed{NotParsed::Why::kSyntax, "the parser's answer could not be read", 0});
 }
 
-// What libpg_query says of a text.
+// Parses libpg_query's JSON output.
 Parsed read_answer(const char* answer) {
   auto tree = JsonTree::read(answer, kParseDepthMax);
   if (tree) return std::move(*tree);
@@ -64,14 +64,14 @@ Parsed read_tree(const char* answer) {
 
 std::unexpected<NotParsed> refusal(const std::string& text, const PgQueryError& error) {
   const std::string message = shown(error.message != nullptr ? error.message : "syntax error");
-  // Its grammar has a stack of its own, with a limit: that much nesting is no mistake, only more than we can judge.
+  // The grammar has its own limited stack. Such nesting is valid SQL, but too deep to analyse.
   if (message.starts_with("memory exhausted") || message.starts_with("stack depth limit")) {
     return std::unexpected(too_deep());
   }
   return std::unexpected(NotParsed{NotParsed::Why::kSyntax, message, byte_of_character(text, error.cursorpos)});
 }
 
-// libpg_query 15 writes a negative integer as it writes 0: its digits are taken from the text. Empty: there is none.
+// libpg_query 15 writes negative integers like 0, so restore their digits from the text. Empty if there are none.
 std::string with_negatives(std::string_view answer, const std::string& text) {
   constexpr std::string_view kNought = R"({"ival":{},"location":)";
   std::string whole;
@@ -120,8 +120,8 @@ Parsed parse_with(Parser parser, std::string_view text) {
   if (text.size() > kParseBytesMax) {
     return std::unexpected(NotParsed{NotParsed::Why::kTooLarge,
                                      "the statement has " + std::to_string(text.size()) +
-                                         " bytes, too large to judge (the limit is " + std::to_string(kParseBytesMax) +
-                                         ")",
+                                         " bytes, too large to analyse (the limit is " +
+                                         std::to_string(kParseBytesMax) + ")",
                                      0});
   }
   if (const auto nul = text.find('\0'); nul != std::string_view::npos) {
@@ -154,7 +154,7 @@ Parsed parse_with(Parser parser, std::string_view text) {
   if (refused != 0) {
     return std::unexpected(NotParsed{NotParsed::Why::kTooLarge,
                                      "the statement has " + std::to_string(copy.size()) +
-                                         " bytes, too large to judge in the memory that this process may use",
+                                         " bytes, too large to analyse in the memory that this process may use",
                                      0});
   }
   pthread_join(thread, nullptr);

@@ -1,8 +1,8 @@
-// postgres_parser.h - PostgreSQL's own grammar, behind one function: the only place that touches libpg_query.
+// postgres_parser.h - the wrapper around PostgreSQL's own parser, libpg_query.
 //
-// Reads the JSON tree, never the protobuf one, whose decoders overflow the stack on long expressions. Any bytes give an
-// answer: a tree, or why there is none. The grammar is PostgreSQL 15's: newer syntax is "not understood", which is an
-// answer too, never a verdict. May be called from any thread.
+// It reads the JSON tree, never the protobuf one, whose decoders overflow the stack on long expressions. Any bytes give
+// a tree or an error. The grammar is PostgreSQL 15's, so a syntax error does not prove that a server rejects the
+// statement. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@
 
 namespace syzygy {
 
-inline constexpr std::size_t kParseBytesMax = 1 << 20;  // of one statement: more is "too large to judge"
-inline constexpr std::size_t kParseDepthMax = 1'000;    // of the tree: more is "too deep to judge"
+inline constexpr std::size_t kParseBytesMax = 1 << 20;  // per statement
+inline constexpr std::size_t kParseDepthMax = 1'000;    // of the tree
 
 struct NotParsed {
   enum class Why {
@@ -25,7 +25,7 @@ struct NotParsed {
     kBytes,     // NUL bytes or invalid UTF-8
   };
   Why why = Why::kSyntax;
-  std::string message;       // the parser's own words, or ours; one line
+  std::string message;       // one line, from the parser or from us
   std::size_t position = 0;  // byte offset in the statement
 };
 
@@ -33,7 +33,7 @@ struct NotParsed {
 // several statements are kSyntax.
 std::expected<JsonTree, NotParsed> parse_postgres(std::string_view text);
 
-// A list of {"stmt": {...}, "stmt_location": 17}, for each statement in `text`. One that cannot be parsed refuses all.
+// A list of {"stmt": {...}, "stmt_location": 17}, one per statement in `text`. Fails if any statement does.
 std::expected<JsonTree, NotParsed> parse_postgres_script(std::string_view text);
 
 // The body of DO or CREATE FUNCTION ... LANGUAGE plpgsql, as PL/pgSQL's parser sees it: the list of functions, each

@@ -1,5 +1,5 @@
-// Reads SQLite's statements from their tokens. Its grammar for changing a schema is small enough for that; what does
-// not fit is kUnknown. What a statement does to the schema in effect (a table rebuilt) is not judged here.
+// Reads SQLite statements from their tokens, which suffices for its small DDL grammar. Anything else is kUnknown. Table
+// rebuilds are analysed in sqlite_replay.cpp.
 #include <array>
 #include <deque>
 #include <optional>
@@ -11,7 +11,7 @@
 namespace syzygy {
 namespace {
 
-// A cursor over the visible tokens of one statement, which are read as they are asked for: a statement may be long.
+// A cursor over a statement's visible tokens. It reads lazily, since a statement may be long.
 class Tokens {
  public:
   explicit Tokens(std::string_view statement) : lexer_(Dialect::kSqlite, statement) {}
@@ -47,7 +47,7 @@ class Tokens {
     }
   }
 
-  // [schema.]name; SQLite takes a string for a name as well.
+  // [schema.]name. SQLite also accepts a string as a name.
   ObjectName object(ObjectKind kind) {
     ObjectName result{kind, "", name()};
     if (peek().text == ".") {
@@ -68,15 +68,17 @@ class Tokens {
   std::deque<Lexeme> window_;
 };
 
-Action sqlite_action(ActionKind kind, ObjectName object = {}, std::string note = {}) {
+Action sqlite_action(ActionKind kind, ObjectName object = {}, ActionDetail detail = ActionDetail::kNone,
+                     std::string detail_text = {}) {
   Action action;
   action.kind = kind;
   action.object = std::move(object);
-  action.note = std::move(note);
+  action.detail = detail;
+  action.detail_text = std::move(detail_text);
   return action;
 }
 
-Action unknown() { return sqlite_action(ActionKind::kUnknown, {}, "is not understood as a statement of SQLite"); }
+Action unknown() { return sqlite_action(ActionKind::kUnknown, {}, ActionDetail::kSqliteSyntax); }
 
 Action read_create(Tokens& tokens) {
   const bool temporary = tokens.accept("TEMP") || tokens.accept("TEMPORARY");
@@ -167,14 +169,14 @@ Action read_alter(Tokens& tokens) {
   if (!tokens.accept("TO")) {
     tokens.accept("COLUMN");
     action.part = tokens.name();
-    action.note = "column";
+    action.detail = ActionDetail::kColumn;
     if (!tokens.accept("TO")) return unknown();
   }
   action.new_name = tokens.name();
   return action;
 }
 
-// INSERT, REPLACE, UPDATE, DELETE, SELECT, also behind WITH.
+// INSERT, REPLACE, UPDATE, DELETE or SELECT, possibly after WITH.
 Action read_data(Tokens& tokens) {
   for (int depth = 0; !tokens.at_end();) {
     const Lexeme token = tokens.take();
@@ -190,7 +192,7 @@ Action read_data(Tokens& tokens) {
         const Lexeme next = tokens.take();
         spells = !next.is("SELECT") && !next.is("UPDATE");
       }
-      if (spells) action.note = kSpellsRows;
+      if (spells) action.detail = ActionDetail::kInsertsValues;
       return action;
     }
     if (token.is("UPDATE")) {
@@ -217,9 +219,7 @@ Meaning read_pragma(Tokens& tokens) {
     meaning.transaction_note = "PRAGMA " + name;
   }
   meaning.actions.push_back(sets && name == "writable_schema"
-                                ? sqlite_action(ActionKind::kOpaque, {},
-                                                "opens the schema table to be written, and what is "
-                                                "written there cannot be told")
+                                ? sqlite_action(ActionKind::kOpaque, {}, ActionDetail::kWritableSchema)
                                 : sqlite_action(ActionKind::kSession));
   return meaning;
 }
@@ -244,16 +244,17 @@ Meaning read_sqlite(std::string_view statement) {
   if (tokens.accept("PRAGMA")) return read_pragma(tokens);
   if (tokens.accept("BEGIN")) {
     meaning.plain_wrapper = true;  // DEFERRED, IMMEDIATE and EXCLUSIVE only say when to lock; ours locks at once
-    return means(sqlite_action(ActionKind::kBegin, {}, "BEGIN"));
+    return means(sqlite_action(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
   }
   if (tokens.accept("COMMIT") || tokens.accept("END")) {
     meaning.plain_wrapper = true;
-    return means(sqlite_action(ActionKind::kCommit, {}, "COMMIT"));
+    return means(sqlite_action(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
   }
   if (tokens.accept("ROLLBACK")) {
     tokens.accept("TRANSACTION");
-    return means(tokens.accept("TO") ? sqlite_action(ActionKind::kSavepoint)
-                                     : sqlite_action(ActionKind::kRollback, {}, "ROLLBACK"));
+    return means(tokens.accept("TO")
+                     ? sqlite_action(ActionKind::kSavepoint)
+                     : sqlite_action(ActionKind::kRollback, {}, ActionDetail::kTransactionControl, "ROLLBACK"));
   }
   if (tokens.accept("SAVEPOINT") || tokens.accept("RELEASE")) return means(sqlite_action(ActionKind::kSavepoint));
   if (tokens.accept("VACUUM")) return refused(ActionKind::kMaintenance, "VACUUM");

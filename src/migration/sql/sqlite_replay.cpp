@@ -20,11 +20,11 @@ using Column = SqliteReplay::Column;
 struct Shape {
   std::vector<Column> columns;
   std::set<std::vector<std::string>> unique;        // column lists, of constraints and of indexes
-  std::set<std::vector<std::string>> foreign_keys;  // the table it leads to, then pairs of columns
+  std::set<std::vector<std::string>> foreign_keys;  // the referenced table, then pairs of columns
   std::set<std::string> checks;                     // as written, without spaces
 };
 
-using Tables = std::map<std::string, Shape>;  // by name in small letters: SQLite compares names so
+using Tables = std::map<std::string, Shape>;  // by lowercase name, since SQLite ignores case
 
 std::string small(std::string_view text) {
   std::string folded(text);
@@ -33,7 +33,7 @@ std::string small(std::string_view text) {
   return folded;
 }
 
-// CHECK (...), wherever it stands in the text of a CREATE TABLE.
+// Every CHECK (...) in the text of a CREATE TABLE.
 std::set<std::string> checks_of(std::string_view sql) {
   std::set<std::string> found;
   Lexer lexer(Dialect::kSqlite, sql);
@@ -67,14 +67,14 @@ Action change(ActionKind kind, const ObjectName& table, std::string part = {}) {
   action.kind = kind;
   action.object = table;
   action.part = std::move(part);
-  action.note = kRebuild;
+  action.detail = ActionDetail::kRebuild;
   return action;
 }
 
 Action nothing() {
   Action action;
   action.kind = ActionKind::kAlterOther;
-  action.note = kRebuild;
+  action.detail = ActionDetail::kRebuild;
   return action;
 }
 
@@ -110,7 +110,7 @@ void compare_columns(const ObjectName& table, const Shape& before, const Shape& 
   }
 }
 
-// What lies in one set and not in the other, as constraints that came or went.
+// Turns the differences between two sets into added and dropped constraints.
 template <class Set, class Columns>
 void compare(ConstraintKind kind, const ObjectName& table, const Set& before, const Set& after, const Columns& columns,
              std::vector<Action>& actions) {
@@ -140,20 +140,19 @@ std::vector<Action> difference(const ObjectName& table, const Shape& before, con
 }
 
 int authorize(void*, int what, const char* first, const char*, const char*, const char*) {
-  // Nothing that leads out of this database, or changes how it reads itself. Full-text tables ask for its version.
+  // Deny anything that reaches outside this database or changes how it is read. Full-text tables need data_version.
   if (what == SQLITE_PRAGMA && first != nullptr && std::string_view(first) == "data_version") return SQLITE_OK;
   return what == SQLITE_ATTACH || what == SQLITE_DETACH || what == SQLITE_PRAGMA ? SQLITE_DENY : SQLITE_OK;
 }
 
 }  // namespace
 
-// An ALTER TABLE reads everything again that the database holds, and a CREATE looks through all of it: with the tables
-// of a thousand files in it, the next thousand take minutes. So the database holds only what the statement at hand can
-// reach, and the rest is kept as the text that makes it.
+// ALTER TABLE reparses the whole schema and CREATE searches it, so with thousands of tables a replay would take
+// minutes. The database therefore holds only what the current statement can reach; the rest is kept as SQL text.
 struct SqliteReplay::State {
   static constexpr std::size_t kHeldMax = 32;    // tables, indexes, views and triggers; one statement may need more
-  static constexpr int kStepsAtOnce = 10'000;    // of SQLite's machine, between two looks at `quit`
-  static constexpr std::size_t kLooksMax = 100;  // CREATE TABLE ... AS SELECT may compute for ever
+  static constexpr int kStepsAtOnce = 10'000;    // virtual machine steps between polls of `quit`
+  static constexpr std::size_t kLooksMax = 100;  // CREATE TABLE ... AS SELECT may never finish
 
   // A table or view, with its indexes and triggers.
   struct Kept {
@@ -168,14 +167,14 @@ struct SqliteReplay::State {
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
-  // Where it cannot be opened every statement fails, and nothing is read by its effect.
+  // If it cannot be opened, every statement fails and no net effects are computed.
   void open() {
     held = 0;
     temporary = false;
     if (sqlite3_open_v2(":memory:", &database, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, nullptr) != SQLITE_OK) {
       return;
     }
-    // As before 3.26, and as those who rebuild tables ask for: a rename leaves what other tables refer to alone.
+    // Use the behaviour before 3.26, which table rebuilds expect: a rename does not update references in other tables.
     sqlite3_exec(database, "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON", nullptr, nullptr, nullptr);
     sqlite3_limit(database, SQLITE_LIMIT_LENGTH, 4 << 20);
     sqlite3_progress_handler(
@@ -213,9 +212,9 @@ struct SqliteReplay::State {
     return found;
   }
 
-  // --- what the database holds, and what is kept beside it
+  // --- moving objects between the database and the shelf
 
-  // Takes all out of the database.
+  // Moves every object from the database to the shelf.
   void put_away() {
     sqlite3_set_authorizer(database, nullptr, nullptr);
     std::vector<std::string> modules;
@@ -256,7 +255,7 @@ struct SqliteReplay::State {
     open();
   }
 
-  // The names in a statement; or only the tables that its foreign keys lead to.
+  // The names in a statement or, unless `all`, only the tables that its foreign keys reference.
   static std::vector<std::string> names_in(std::string_view sql, bool all) {
     std::vector<std::string> names;
     Lexer lexer(Dialect::kSqlite, sql);
@@ -273,7 +272,7 @@ struct SqliteReplay::State {
     return names;
   }
 
-  // Puts into the database what is kept under these names, and what that needs to be understood.
+  // Restores these objects from the shelf, with their dependencies.
   void fetch(std::vector<std::string> names) {
     while (!names.empty()) {
       const auto found = group_of.find(names.back());
@@ -296,7 +295,7 @@ struct SqliteReplay::State {
     }
   }
 
-  // What a temporary table hides, or is made of, is not looked for anew.
+  // Nothing is shelved while temporary tables exist, since they may hide or depend on other objects.
   void make_room() {
     if (held > kHeldMax && !temporary) put_away();
   }
@@ -304,7 +303,7 @@ struct SqliteReplay::State {
   bool replay(const Statement& statement, const Action& action) {
     std::vector<std::string> names = names_in(statement.text, true);
     if (action.kind == ActionKind::kRename && !action.part.empty()) {
-      // A column's new name is written into all that reads the table, and what cannot be understood there stops it.
+      // Renaming a column rewrites every object that reads the table, and fails if one cannot be resolved.
       if (!temporary) put_away();
       const auto its = readers.find(small(action.object.name));
       if (its != readers.end()) names.insert(names.end(), its->second.begin(), its->second.end());
@@ -316,9 +315,9 @@ struct SqliteReplay::State {
     return run(statement.text);
   }
 
-  // --- what the tables look like
+  // --- table shapes
 
-  // Those of `wanted` that are there.
+  // Those of `wanted` that exist.
   Tables tables(const std::set<std::string>& wanted) {
     Tables found;
     for (const std::string& name : wanted) {
@@ -366,14 +365,14 @@ struct SqliteReplay::State {
 
   std::stop_token quit;
   sqlite3* database = nullptr;
-  std::size_t held = 0;  // how much the database holds, about
+  std::size_t held = 0;  // the approximate number of objects in the database
   std::size_t held_most = 0;
-  bool temporary = false;  // also things that are gone with it
-  std::size_t looks = 0;   // at `quit`, during one statement
+  bool temporary = false;  // it also holds temporary objects
+  std::size_t looks = 0;   // polls of `quit` during one statement
   std::size_t tables_read = 0;
   std::unordered_map<std::string, Kept> shelf;                     // by the table's or view's name
-  std::unordered_map<std::string, std::string> group_of;           // name -> where on the shelf
-  std::unordered_map<std::string, std::set<std::string>> readers;  // name -> who on the shelf may read it
+  std::unordered_map<std::string, std::string> group_of;           // name -> key on the shelf
+  std::unordered_map<std::string, std::set<std::string>> readers;  // name -> shelved objects that may read it
 };
 
 SqliteReplay::SqliteReplay(std::stop_token quit) : state_(std::make_unique<State>(std::move(quit))) {}
@@ -397,7 +396,7 @@ std::size_t SqliteReplay::tables_read() const { return state_->tables_read; }
 std::size_t SqliteReplay::held_most() const { return state_->held_most; }
 
 std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements, std::vector<Meaning> meanings) {
-  // A rebuilt table is there before and after, and something else had its name, or it had another, meanwhile.
+  // A rebuilt table exists before and after, but was dropped or renamed in between.
   const auto is_table = [](const ObjectName& object) { return object.kind == ObjectKind::kTable; };
   std::set<std::string> named;
   std::set<std::string> rebuilt;
@@ -410,14 +409,14 @@ std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements,
       rebuilt.insert(small(action.object.name));
     }
   }
-  if (state_->temporary) state_->put_away();  // what was temporary went with its migration
+  if (state_->temporary) state_->put_away();  // temporary objects end with their migration
   const Tables before = rebuilt.empty() ? Tables{} : state_->tables(named);
   bool sound = true;
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (state_->quit.stop_requested()) return meanings;
     const Action& action = meanings[i].actions.front();
     const ActionKind kind = action.kind;
-    // There are no rows, and no transaction: only what makes the schema is run.
+    // There are no rows or transactions; only schema statements are run.
     const bool makes_schema = kind == ActionKind::kCreate || kind == ActionKind::kDrop || kind == ActionKind::kRename ||
                               kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
     if (makes_schema && !state_->replay(statements[i], action)) sound = false;
@@ -430,7 +429,7 @@ std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements,
   std::set<std::string> told;
   for (Meaning& meaning : meanings) {
     Action& action = meaning.actions.front();
-    // An index went with the table, and comes back with it; what is unique now and was not, is in the difference.
+    // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
     if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
         rebuilt.contains(small(action.on.name))) {
       meaning.actions = {nothing()};

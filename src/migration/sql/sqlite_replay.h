@@ -1,10 +1,10 @@
-// sqlite_replay.h - migrations of SQLite by their effect: what a rebuild of a table changes, rather than how.
+// sqlite_replay.h - computes the net effect of SQLite migrations that rebuild tables.
 //
-// SQLite's ALTER TABLE can do little, so that tables are rebuilt: CREATE TABLE new_t, copy, DROP TABLE t, RENAME. Read
-// one by one, those statements drop and rename a table in use. So the migrations are replayed in their order on an
-// in-memory database without rows, and where a table is there before and after one that dropped or renamed it, the
-// difference is what the migration does. Nothing outside that database can be reached; what a statement may take is
-// bounded, and grows with what it names, not with the tables of the migrations before it. Belongs to one thread.
+// SQLite's ALTER TABLE is limited, so tables are rebuilt: CREATE TABLE new_t, copy, DROP TABLE t, RENAME. Taken singly,
+// those statements drop and rename a table in use. So the migrations are replayed in order on an empty in-memory
+// database, and the effect of a rebuild is the difference between the table before and after. The replay cannot reach
+// anything outside that database. A statement's cost is bounded, and depends on what it names, not on the size of the
+// schema. Not thread-safe.
 #pragma once
 
 #include <memory>
@@ -19,22 +19,19 @@
 
 namespace syzygy {
 
-// Action::note of what a rebuild was found to do, and of its statements, which do nothing by themselves.
-inline constexpr std::string_view kRebuild = "by rebuilding it";
-
 class SqliteReplay {
  public:
-  // Once `quit` is requested nothing is replayed any more: its owner looks at it before it uses an answer.
+  // Replaying stops once `quit` is requested. The owner must check it before using a result.
   explicit SqliteReplay(std::stop_token quit = {});
   ~SqliteReplay();
   SqliteReplay(const SqliteReplay&) = delete;
   SqliteReplay& operator=(const SqliteReplay&) = delete;
 
-  // Replays one migration, and returns its meanings as their effect has them. Where a statement cannot be replayed (a
-  // module that is not there), they are returned as they are. REQUIRES: one meaning for each statement, without bodies.
+  // Replays one migration and returns its net effects. If a statement cannot be replayed (a missing module), returns
+  // `meanings` unchanged. REQUIRES: one meaning per statement, without bodies.
   std::vector<Meaning> effect(std::span<const Statement> statements, std::vector<Meaning> meanings);
 
-  // The tables as the migrations so far leave them.
+  // The tables after the migrations replayed so far.
   struct Column {
     std::string name, type;
     bool not_null = false;
@@ -47,9 +44,9 @@ class SqliteReplay {
   };
   [[nodiscard]] std::vector<Table> tables() const;
 
-  // How many tables were looked at so far. What only creates needs no look, or a directory takes quadratic time.
+  // The number of tables inspected so far. Plain CREATEs must not need any, or a directory takes quadratic time.
   [[nodiscard]] std::size_t tables_read() const;
-  // How many tables, indexes, views and triggers the database held at most: each ALTER TABLE takes that much time.
+  // The peak number of tables, indexes, views and triggers in the database, which determines the cost of ALTER TABLE.
   [[nodiscard]] std::size_t held_most() const;
 
  private:

@@ -5,14 +5,14 @@
 #include <optional>
 #include <utility>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/place_counter.h"
 
 namespace syzygy {
 namespace {
 
-// Knows, from the tokens of one statement so far, whether a semicolon ends it.
+// Tracks a statement's tokens to decide whether a semicolon ends it.
 class StatementBody {
  public:
   explicit StatementBody(Dialect dialect) : dialect_(dialect) {}
@@ -99,10 +99,10 @@ bool ends_marked_statement(std::string_view comment) {
   return comment.starts_with("--") && (squeezed == "+goosestatementend" || squeezed == "+migratestatementend");
 }
 
-// The way out of a psql command, by its name.
+// Advice on replacing a psql command.
 std::string instead_of(std::string_view command) {
   struct Way {
-    std::string_view names;  // each between blanks
+    std::string_view names;  // separated and surrounded by spaces
     std::string_view out;
   };
   static constexpr std::array kWays = {
@@ -142,10 +142,11 @@ std::string at(std::string_view file, Place place) {
 Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_view text, std::string_view name,
                                                 std::size_t first_line) {
   const auto refuse = [&](Place place, std::string reason, std::string why) {
-    return failure(ErrorCode::kInvalidArgument, std::move(reason), at(name, place) + ": " + std::move(why),
-                   {{"file", std::string(name)}, {"line", std::to_string(place.line)}});
+    return failure(
+        ErrorCode::kInvalidArgument, std::move(reason), at(name, place) + ": " + std::move(why),
+        {{"file", std::string(name)}, {"line", std::to_string(place.line)}, {"column", std::to_string(place.column)}});
   };
-  constexpr std::ptrdiff_t kFirstMax = 1'000;  // semicolons may stand in a string as well
+  constexpr std::ptrdiff_t kFirstMax = 1'000;  // semicolons may also be in strings
   std::vector<Statement> statements;
   statements.reserve(static_cast<std::size_t>(std::min(std::ranges::count(text, ';'), kFirstMax)));
   Lexer lexer(dialect, text);
@@ -168,7 +169,7 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
     const auto place = [&] { return places.advance(token->offset); };
     if (token->is_comment()) {
       comments.push_back({std::string(token->text), place()});
-      // goose's own end of a statement, which needs no semicolon then. Other formats refuse such a line.
+      // goose's StatementEnd ends a statement without a semicolon. Other formats reject such a line.
       if (open && body.may_end() && ends_marked_statement(token->text)) close();
       continue;
     }
@@ -181,20 +182,18 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
       const auto end_of_word = std::min(text.find_first_of(" \t\r\n", token->offset), text.size());
       const std::string_view command = text.substr(token->offset, end_of_word - token->offset);
       return refuse(place(), "SQL_SHELL_COMMAND",
-                    "\"" + shown(command.substr(0, 40)) + "\" is a command of psql, which the server does not know; " +
-                        instead_of(command));
+                    "\"" + shown(command.substr(0, 40)) + "\" is a psql command, not SQL; " + instead_of(command));
     }
     if (dialect == Dialect::kSqlite && !open && token->text == ".") {
       return refuse(place(), "SQL_SHELL_COMMAND",
-                    "a line that starts with \".\" is a command of the sqlite3 shell, which the library does not know; "
-                    "write SQL instead");
+                    "a line that starts with \".\" is a command of the sqlite3 shell, not SQL; write SQL instead");
     }
     if (body.starts_with_copy() &&
         ((token->is("STDIN") && body.previous().is("FROM")) || (token->is("STDOUT") && body.previous().is("TO")))) {
       return refuse(place(), "SQL_COPY_STDIN",
                     "COPY " + std::string(token->is("STDIN") ? "FROM STDIN" : "TO STDOUT") +
-                        " moves its data beside the SQL, as psql does it; a migration cannot: write INSERT statements "
-                        "(pg_dump --inserts), or COPY with a file on the server");
+                        " needs a data stream, which a migration does not have; write INSERT statements (pg_dump "
+                        "--inserts), or COPY with a file on the server");
     }
     if (!open) {
       if (statements.size() == kStatementsMax) {

@@ -1,9 +1,8 @@
-// statements.h - a text as the statements it holds, each with its exact place.
+// statements.h - splits a text into statements with their exact locations.
 //
-// Cutting needs no database and no grammar, only the dialect's tokens (lexer.h): strings, comments, dollar quotes,
-// parentheses, BEGIN ATOMIC bodies, SQLite's trigger bodies. So a statement that the parser does not understand is
-// still cut correctly. What only psql or the sqlite3 shell understands (\connect, .read, COPY ... FROM STDIN) is
-// refused here, with its line.
+// Splitting needs no database or grammar, only the dialect's tokens (lexer.h): strings, comments, dollar quotes,
+// parentheses, BEGIN ATOMIC bodies and SQLite's trigger bodies. So even statements that the parser rejects are split
+// correctly. Commands of psql and the sqlite3 shell (\connect, .read, COPY ... FROM STDIN) are rejected here.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +15,7 @@
 
 namespace syzygy {
 
-// Where something stands. Lines and columns count from 1; columns count characters, not bytes.
+// A location. Lines and columns count from 1; columns count characters, not bytes.
 struct Place {
   std::size_t line = 1;
   std::size_t column = 1;
@@ -33,23 +32,23 @@ struct Comment {
 
 struct Statement {
   std::string text;               // from its first token to its last; without the semicolon that ends it
-  std::size_t offset = 0;         // of text in what was split, in bytes
+  std::size_t offset = 0;         // of `text` in the input, in bytes
   Place place;                    // of its first token
   std::vector<Comment> comments;  // those before it (after the previous statement) and inside it, in order
 
   friend bool operator==(const Statement&, const Statement&) = default;
 };
 
-inline constexpr std::size_t kStatementsMax = 1'000'000;  // in one text; beyond: an error that names the limit
+inline constexpr std::size_t kStatementsMax = 1'000'000;  // per text; more is an error
 
 // `name` is the file's path for messages ("migrations/0004_add.sql"); `first_line` is the line of the file at which
-// `text` begins. Empty statements (";;") are dropped; a text of comments only has no statements.
-// Errors (kInvalidArgument, metadata "file", "line"): reason SQL_UNTERMINATED (a string, comment, parenthesis or body
-// that never ends), SQL_SHELL_COMMAND, SQL_COPY_STDIN, SQL_TOO_MANY_STATEMENTS.
+// `text` begins. Empty statements (";;") are dropped. Errors (kInvalidArgument, metadata "file", "line", "column"):
+// reasons SQL_UNTERMINATED (a string, comment, parenthesis or body), SQL_SHELL_COMMAND, SQL_COPY_STDIN,
+// SQL_TOO_MANY_STATEMENTS. They are also lint findings: see rules/fingerprint.h before rewording one.
 Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_view text, std::string_view name,
                                                 std::size_t first_line = 1);
 
-// The place of the byte at `offset` of the statement's text (the grammar and the database say where they stopped).
+// The location of the byte at `offset` in the statement's text, for errors from the parser or the database.
 Place place_in(const Statement& statement, std::size_t offset);
 
 // "migrations/0004_add.sql:12:3"

@@ -3,15 +3,15 @@
 #include <algorithm>
 
 #include "migration/source/files.h"
-#include "migration/sql/like_statements.h"
-#include "migration/stage/told_stage.h"
+#include "migration/sql/deduplication.h"
+#include "migration/stage/deduplicated_stage.h"
 
 namespace syzygy {
 namespace {
 
 struct Configured {
   std::optional<Stage> stage;
-  std::string by;  // "group river"; empty: the id, or all
+  std::string by;  // "group river"; empty if by id or for all
 };
 
 std::optional<Stage> of_id(const std::map<std::string, Stage>& exact, const Migration& migration) {
@@ -21,7 +21,7 @@ std::optional<Stage> of_id(const std::map<std::string, Stage>& exact, const Migr
   return std::nullopt;
 }
 
-// By the group that its file is of, else for all.
+// The stage configured for the file's group, or else for all migrations.
 Result<Configured> configured(std::optional<Stage> StageGroup::* of_group, const std::optional<Stage>& all,
                               const StepId& id, const Script& script, const StageRules& rules) {
   const StageGroup* found = nullptr;
@@ -29,13 +29,13 @@ Result<Configured> configured(std::optional<Stage> StageGroup::* of_group, const
     const auto names_it = [&](const std::string& pattern) { return names_file(pattern, script.path); };
     if (!(group.*of_group) || std::ranges::none_of(group.files, names_it)) continue;
     if (found != nullptr && found->*of_group != group.*of_group) {
-      return failure(ErrorCode::kInvalidArgument, "STAGE_GROUPS_DISAGREE",
-                     script.path + " is of two groups of syzygy.toml, [stages.group." + found->name +
-                         "] and [stages.group." + group.name +
-                         "], which give it different stages; take it out of one of them, or say it of the migration "
-                         "itself ([stages.override] \"" +
-                         id.value + "\" = ...)",
-                     {{"id", id.value}, {"file", script.path}});
+      return failure(
+          ErrorCode::kInvalidArgument, "STAGE_GROUPS_DISAGREE",
+          script.path + " matches two groups in syzygy.toml, [stages.group." + found->name + "] and [stages.group." +
+              group.name +
+              "], with different stages; remove it from one of them, or set its stage directly ([stages.override] \"" +
+              id.value + "\" = ...)",
+          {{"id", id.value}, {"file", script.path}});
     }
     found = &group;
   }
@@ -43,7 +43,7 @@ Result<Configured> configured(std::optional<Stage> StageGroup::* of_group, const
   return Configured{found->*of_group, "group " + found->name};
 }
 
-// A statement that speaks for a side.
+// A statement that determines a stage, and how many similar ones it represents.
 struct Spoken {
   std::size_t index = 0;
   std::size_t times = 1;
@@ -66,7 +66,7 @@ Stage inverse(Stage stage) {
 bool names_migration(std::string_view key, const Migration& migration) {
   const std::string_view id = migration.id.value;
   if (compare_ids(key, id) == 0) return true;
-  if (migration.repeatable && key == id.substr(0, id.find('@'))) return true;  // an id for each text, one name
+  if (migration.repeatable && key == id.substr(0, id.find('@'))) return true;  // all versions share one name
   const std::string_view path = migration.up.path;
   const std::string_view file = path.substr(path.rfind('/') + 1);
   if (key == file) return true;
@@ -101,13 +101,13 @@ std::string_view to_string(StageSource source) {
 }
 
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<JudgedStatement>& judged,
+                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules) {
-  return decide_stage(migration, script, statements, meanings, judged, rules, {});
+  return decide_stage(migration, script, statements, meanings, classified, rules, {});
 }
 
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<JudgedStatement>& judged,
+                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules, const std::vector<std::size_t>& times) {
   const StepId& id = migration.id;
   const auto unknown = [](std::string why, Error question) {
@@ -135,7 +135,7 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   std::vector<Spoken> post;
   std::vector<Spoken> unclear;
   for (std::size_t i = 0; i < statements.size(); ++i) {
-    const Verdict verdict = judged[i].whole.verdict;
+    const Verdict verdict = classified[i].whole.verdict;
     auto& side = verdict == Verdict::kPreDeploy ? pre : verdict == Verdict::kPostDeploy ? post : unclear;
     if (verdict != Verdict::kNeutral) side.push_back({i, times.empty() ? 1 : times[i]});
   }
@@ -143,29 +143,28 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
     return place_in(statements[one.index], meanings[one.index].stopped_at);
   };
   const auto place = [&](const Spoken& one) { return at(script.path, place_of(one)); };
-  const auto why_of = [&](const Spoken& one) -> const std::string& { return judged[one.index].whole.why; };
+  const auto why_of = [&](const Spoken& one) -> const std::string& { return classified[one.index].whole.why; };
   if (unclear.empty() && (pre.empty() || post.empty())) {
     if (pre.empty() && post.empty()) {
-      return StageDecision{Stage::kPreDeploy, StageSource::kStatements,
-                           "inferred: nothing in it concerns code that runs"};
+      return StageDecision{Stage::kPreDeploy, StageSource::kStatements, "inferred: nothing in it affects running code"};
     }
     const Spoken& by = pre.empty() ? post.front() : pre.front();
     return StageDecision{pre.empty() ? Stage::kPostDeploy : Stage::kPreDeploy, StageSource::kStatements,
                          "inferred: " + why_of(by) + " (" + place(by) + ")"};
   }
-  // A fallback settles a disagreement between statements, and what cannot be told.
+  // A fallback applies to conflicting and ambiguous statements.
   auto fallback = configured(&StageGroup::fallback_all, rules.fallback_all, id, script, rules);
   if (const auto stage = of_id(rules.fallbacks, migration)) fallback = Configured{stage, ""};
   if (!fallback) return unknown("two groups of syzygy.toml give it different stages", fallback.error());
   if (fallback->stage) {
     return StageDecision{*fallback->stage, StageSource::kFallback,
                          "the configuration's fallback" + (fallback->by.empty() ? "" : " of " + fallback->by) +
-                             (pre.empty() || post.empty() ? ", where it cannot be told from the statements"
-                                                          : ", where statements disagree")};
+                             (pre.empty() || post.empty() ? ", because the stage cannot be inferred"
+                                                          : ", because the statements belong to both stages")};
   }
-  // The statements of one side, each with its place.
+  // Lists the statements of one stage with their locations.
   const auto all_of = [&](const std::vector<Spoken>& side) {
-    constexpr std::size_t kNamedMax = ReadStatements::kToldMax;
+    constexpr std::size_t kNamedMax = ReadStatements::kKeptMax;
     std::string text;
     std::size_t all = 0;
     for (std::size_t i = 0; i < side.size(); ++i) {
@@ -179,19 +178,19 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   std::string message;
   if (both) {
     why = "belongs to both stages: " + all_of(pre) + " (pre_deploy), and " + all_of(post) + " (post_deploy)";
-    if (!unclear.empty()) why += "; of others it cannot be told: " + all_of(unclear);
-    message = "migration " + id.value + " " + why + ". Put them into two migrations (syzygy split " + script.path +
-              " writes the halves, or says why it cannot)";
+    if (!unclear.empty()) why += "; ambiguous statements: " + all_of(unclear);
+    message = "migration " + id.value + " " + why + ". Put them in two migrations (syzygy split " + script.path +
+              " does that, or explains why it cannot)";
   } else {
-    why = "cannot be told: " + all_of(unclear);
+    why = "cannot be inferred: " + all_of(unclear);
     if (const auto& other = pre.empty() ? post : pre; !other.empty()) {
       why += " (and " + all_of(other) + ", " + (pre.empty() ? "post_deploy" : "pre_deploy") + ")";
     }
-    message = "the stage of migration " + id.value + " " + why + ". Say it yourself";
+    message = "the stage of migration " + id.value + " " + why + ". Set it explicitly";
   }
-  message += both ? ", or say which stage it is: write" : ": write";
+  message += both ? ", or set the stage explicitly: add" : ": add";
   message +=
-      " -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy into the file, or set it in the configuration "
+      " -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file, or set it in syzygy.toml "
       "([stages.override] \"" +
       id.value + "\" = \"post_deploy\")";
   std::map<std::string, std::string> metadata{{"id", id.value}, {"file", script.path}};

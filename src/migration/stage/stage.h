@@ -1,14 +1,13 @@
-// stage.h - which stage a statement, and a migration, belongs to.
+// stage.h - decides the stage of a migration.
 //
-// Old code must survive what runs before the deployment; new code must survive what runs after it. A statement is
-// judged by what it does (sql/meaning.h), a migration by: explicit marker, configured override, agreement of its
-// statements, configured fallback; else it is unknown, with a question that names both sides, for those who must know.
-// What is configured of an id wins over what is of all that are older than the use of stages (`after`), that over what
-// is of a group of files, and that over what is of all.
+// In order of precedence: the file's marker, a configured override, the stage on which its statements agree
+// (classifier.h), and a configured fallback. Otherwise the stage is unknown, and the decision carries an error for
+// callers that need it. Within the configuration, an id takes precedence over `stages_after`, then a group, then the
+// setting for all migrations.
 //
-// Pure: the answer depends on the directory and the configuration alone, never on what the target has applied. It must
-// not: the steps left over in a recovery have to equal those that were gathered, and two clusters with one directory
-// have to agree. Where their directories differ, the plan's hash says so, since stages are part of it.
+// Pure: the result depends only on the directory and the configuration, never on what the target has applied. Recovery
+// needs the remaining steps to equal those agreed on, and clusters with the same directory must agree. Stages are part
+// of the plan hash, so any difference is detected.
 #pragma once
 
 #include <cstdint>
@@ -24,11 +23,11 @@
 #include "migration/source/source.h"
 #include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
-#include "migration/stage/judge.h"
+#include "migration/stage/classifier.h"
 
 namespace syzygy {
 
-// [stages.group.NAME]: migrations that are told by their files, as those that a library brings along.
+// [stages.group.NAME]: migrations selected by file patterns, such as those that a library ships.
 struct StageGroup {
   std::string name;
   std::vector<std::string> files;  // patterns, see names_file()
@@ -37,16 +36,16 @@ struct StageGroup {
 };
 
 struct StageRules {
-  std::map<std::string, Stage> overrides;     // [stages.override] by id, exact
-  std::optional<Stage> override_all;          // for the directory
-  std::map<std::string, Stage> fallbacks;     // [stages.fallback] by id, exact; only where statements disagree
-  std::optional<Stage> fallback_all;          // for the directory
-  std::vector<StageGroup> groups;             // no two of one name
-  std::string after;                          // stages_after: an id; up to it, all count as pre_deploy. Empty: none do
+  std::map<std::string, Stage> overrides;  // [stages.override] by id, exact
+  std::optional<Stage> override_all;       // for the directory
+  std::map<std::string, Stage> fallbacks;  // [stages.fallback] by id, exact; only where statements disagree
+  std::optional<Stage> fallback_all;       // for the directory
+  std::vector<StageGroup> groups;          // with distinct names
+  std::string after;                       // stages_after: migrations up to this id count as pre_deploy; may be empty
   Stage new_constraint = Stage::kPostDeploy;  // of a new constraint on a table in use
 };
 
-// How a migration came by its stage.
+// Where a migration's stage came from.
 enum class StageSource : std::uint8_t {
   kMarker,
   kOverride,
@@ -62,20 +61,20 @@ struct StageDecision {
   Stage stage = Stage::kPreDeploy;  // meaningless when kNoStatements
   StageSource source = StageSource::kStatements;
   std::string why;  // for --plan and messages: "given in 0004_x.sql:1", "inferred: drops table users (0004_x.sql:3)"
-  // Of an unknown stage: what to ask whoever must know it, with the ways to say it. kFailedPrecondition, metadata "id",
-  // "file", "line" and the places of each side; reason STAGE_AMBIGUOUS, or STAGE_GROUPS_DISAGREE: the file is of two
-  // groups that say different stages.
+  // For an unknown stage, the error to report, with the ways to set it. kFailedPrecondition; metadata "id", "file",
+  // "line" and the location of each side; reason STAGE_AMBIGUOUS, or STAGE_GROUPS_DISAGREE if two groups give the file
+  // different stages.
   std::optional<Error> question = {};
 };
 
-// REQUIRES: `script` is one of the migration's, `statements` and `meanings` are those of `script`, `judged` is what
-// judge() said of them.
+// REQUIRES: `script` belongs to the migration, `statements` and `meanings` are those of `script`, and `classified` is
+// their result from classify().
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<JudgedStatement>& judged,
+                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules);
 
-// Does a key of [stages.override] or [stages.fallback] mean this migration? Its id, the name that `syzygy plan` prints,
-// or its file's, with or without the ending.
+// Whether a key of [stages.override] or [stages.fallback] matches the migration: its id, the name that `syzygy plan`
+// prints, or its file name with or without the extension.
 bool names_migration(std::string_view key, const Migration& migration);
 
 Stage inverse(Stage stage);

@@ -16,12 +16,12 @@ bool ends_or_begins(const Action& action) {
          action.kind == ActionKind::kRollback;
 }
 
-// A value that ALTER TYPE ADD VALUE adds must be committed before it is used. Where its type is new in the same
-// transaction, PostgreSQL 17 takes it at once: that is the server's to judge.
+// A value from ALTER TYPE ADD VALUE must be committed before use. PostgreSQL 17 allows it at once if the type is new in
+// the same transaction, so that case is left to the server.
 Result<void> check_enum_values(const Script& script, const std::vector<Statement>& statements,
                                const std::vector<Meaning>& meanings) {
   std::map<std::string, std::string> added;  // value -> where
-  std::set<std::string> types;               // that are new here
+  std::set<std::string> types;               // created by this script
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (!added.empty()) {
       Lexer lexer(Dialect::kPostgres, statements[i].text);
@@ -31,12 +31,12 @@ Result<void> check_enum_values(const Script& script, const std::vector<Statement
         const bool adds = std::ranges::any_of(
             meanings[i].actions, [](const Action& action) { return action.kind == ActionKind::kAddEnumValue; });
         if (found == added.end() || adds) continue;
-        return failure(
-            ErrorCode::kFailedPrecondition, "ENUM_VALUE_IN_USE",
-            at(script.path, statements[i].place) + ": uses the enum value '" + *value + "' that " + found->second +
-                " adds; PostgreSQL lets a new value be used only after the transaction that adds it. Add it in "
-                "a migration of its own, before this one",
-            {{"file", script.path}, {"line", std::to_string(statements[i].place.line)}});
+        return failure(ErrorCode::kFailedPrecondition, "ENUM_VALUE_IN_USE",
+                       at(script.path, statements[i].place) + ": uses the enum value '" + *value + "' that " +
+                           found->second +
+                           " adds; PostgreSQL does not allow a new value to be used in the transaction that adds it. "
+                           "Add it in a separate, earlier migration",
+                       {{"file", script.path}, {"line", std::to_string(statements[i].place.line)}});
       }
     }
     for (const Action& action : meanings[i].actions) {
@@ -60,7 +60,7 @@ bool is_plain_set(const Statement& statement, const Meaning& meaning) {
   return first.is("SET") && !second.is("LOCAL") && !second.is("TRANSACTION") && !second.is("CONSTRAINTS");
 }
 
-// Whole transactions of the file's own, each begun and committed in it, with statements between or around them.
+// Whether the file has its own complete transactions, possibly with other statements around them.
 bool has_whole_transactions(const std::vector<Meaning>& meanings) {
   bool open = false;
   bool any = false;
@@ -104,8 +104,8 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
       if (!meanings[i].frees_session_locks) continue;
       return refuse_at(
           statements[i], "FREES_LOCKS",
-          "this releases every session lock, also the one that keeps a second applier away while a "
-          "migration runs without a transaction; release your own locks by their keys (pg_advisory_unlock)");
+          "this statement releases all session locks, including the one that keeps out a second applier while a "
+          "migration runs without a transaction; release your own locks by key instead (pg_advisory_unlock)");
     }
     return TransactionMode{false, false};
   }
@@ -119,23 +119,21 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
     };
     for (const Action& action : meanings[i].actions) {
       if (!ends_or_begins(action)) continue;
-      return refuse(
-          "TRANSACTION_CONTROL",
-          action.note +
-              " in a migration that runs in one transaction; remove it (each migration is its own transaction "
-              "already), or write -- syzygy:no-transaction into the file to run it without one");
+      return refuse("TRANSACTION_CONTROL", describe_detail(action) +
+                                               " in a migration that runs in one transaction; remove it (each "
+                                               "migration already runs in its own transaction), or write " +
+                                               std::string(kNoTransactionAdvice) + " to run it without one");
     }
     if (meanings[i].in_transaction == InTransaction::kRefused) {
-      return refuse("NOT_IN_TRANSACTION", meanings[i].transaction_note +
-                                              " cannot run in a transaction; write -- syzygy:no-transaction into the " +
-                                              "file, best with this statement alone in it");
+      return refuse("NOT_IN_TRANSACTION", meanings[i].transaction_note + " cannot run in a transaction; write " +
+                                              std::string(kNoTransactionAdvice) +
+                                              ", preferably with this statement alone in it");
     }
     if (meanings[i].in_transaction == InTransaction::kIgnored) {
-      return refuse(
-          "NOT_IN_TRANSACTION",
-          meanings[i].transaction_note +
-              " does nothing in a transaction, and SQLite does not say so; write -- syzygy:no-transaction into "
-              "the file, with BEGIN and COMMIT around what belongs together");
+      return refuse("NOT_IN_TRANSACTION", meanings[i].transaction_note +
+                                              " is silently ignored by SQLite in a transaction; write " +
+                                              std::string(kNoTransactionAdvice) +
+                                              ", with BEGIN and COMMIT around the statements that must be atomic");
     }
   }
   if (dialect == Dialect::kPostgres) {

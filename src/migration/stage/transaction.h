@@ -1,12 +1,13 @@
-// transaction.h - how a script relates to transactions: whether it can run, all of it, inside one of ours.
+// transaction.h - decides whether a script can run inside the applier's transaction.
 //
-// Atomic is only a script without transaction control, in which every statement may stand in a transaction block. A
-// file that is wholly wrapped in a plain BEGIN ... COMMIT is atomic as well, also with settings (SET) before it: our
-// transaction stands for its own. One with whole transactions of its own and more runs as it is written, outside of
-// ours. Everything else needs `-- syzygy:no-transaction`, and says so.
+// A script is atomic if it has no transaction control and every statement is allowed in a transaction block. A file
+// wrapped in a plain BEGIN ... COMMIT, optionally after SET statements, is also atomic: our transaction replaces its
+// own. A file with other complete transactions runs as written, outside ours. Anything else is an error unless it has
+// `-- syzygy:no-transaction`.
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -16,9 +17,12 @@
 
 namespace syzygy {
 
+// How an error recommends the marker. rules/tool_syntax.h replaces it with the equivalent in other tools.
+inline constexpr std::string_view kNoTransactionAdvice = "-- syzygy:no-transaction into the file";
+
 struct TransactionMode {
   bool atomic = true;
-  bool unwrap = false;  // the last statement is that COMMIT, and its BEGIN stands at `begin`: leave them out
+  bool unwrap = false;  // omit the BEGIN at index `begin`, and the final COMMIT
   std::size_t begin = 0;
 };
 

@@ -5,14 +5,14 @@
 #include <numeric>
 #include <string_view>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 
 namespace syzygy {
 namespace {
 
-constexpr std::size_t kNearestMax = 20;  // beyond that it is no slip, and the search takes its time
+constexpr std::size_t kNearestMax = 20;  // suggestions are slow, and more mismatches are not typos
 
-// How many letters must be written, left out or changed to make one of the other.
+// The edit distance.
 std::size_t distance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), std::size_t{0});
@@ -49,8 +49,8 @@ void look(std::string_view section, const std::map<std::string, Stage>& keys, co
       }
     }
     told.push_back("[stages." + std::string(section) + "] \"" + shown(key) +
-                   "\" in syzygy.toml names no migration of this directory, and says nothing" +
-                   (nearest.empty() ? "" : "; the nearest is \"" + shown(nearest) + "\""));
+                   "\" in syzygy.toml matches no migration in this directory and has no effect" +
+                   (nearest.empty() ? "" : "; the closest is \"" + shown(nearest) + "\""));
   }
 }
 

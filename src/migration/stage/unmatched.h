@@ -1,5 +1,4 @@
-// unmatched.h - what the configuration says of migrations that are not there: a name that was mistyped is heeded by
-// nobody, and nobody would notice. Pure.
+// unmatched.h - finds stage settings that match no migration, since a mistyped name would be silently ignored. Pure.
 #pragma once
 
 #include <string>
@@ -10,8 +9,8 @@
 
 namespace syzygy {
 
-// One sentence for each key of [stages.override] and [stages.fallback] that names none of the migrations, with the
-// nearest name. An older image's directory lacks what is configured of newer ones: a warning, not an error.
+// One warning for each key of [stages.override] and [stages.fallback] that matches no migration, with the closest name.
+// It is not an error, because an older image lacks the newer migrations.
 std::vector<std::string> unmatched(const StageRules& rules, const std::vector<Migration>& migrations);
 
 }  // namespace syzygy

@@ -6,32 +6,30 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres_parser.h"
-#include "migration/sql/readers.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::postgres {
 namespace {
 
 constexpr int kBodyDepthMax = 4;
-constexpr std::size_t kWordsMax = 256;  // that are kept of a query; a column named only beyond them is not waited for
-constexpr const char* kBuilds = "a block of code that builds its statements (EXECUTE)";
+constexpr std::size_t kWordsMax = 256;  // kept per query; dependencies on later columns are missed
 
-// What a body may do: the actions of the statements in it, whichever branch they stand in.
+// The possible actions of a body: those of all its statements, in any branch.
 class Body {
  public:
-  // `depth` is how many bodies this one stands in: EXECUTE can hold another DO.
+  // `depth` counts the enclosing bodies; EXECUTE can contain another DO.
   explicit Body(int depth) : depth_(depth) {}
 
   std::vector<Action> actions;
   std::vector<ObjectName> names;
-  std::string opaque;  // why it cannot be told; empty: it can
+  ActionDetail opaque = ActionDetail::kNone;  // why its effects are unknown; kNone if they are known
   bool frees_session_locks = false;
   bool ends_transaction = false;  // COMMIT, ROLLBACK
 
   // A list of statements.
   void sql(std::string_view body, std::size_t line = 0) {
     const auto statements = split_statements(Dialect::kPostgres, body, "");
-    if (!statements) return hide("a block of code that is not understood");
+    if (!statements) return hide(ActionDetail::kUnparsedBody);
     for (const Statement& statement : *statements) read(statement.text, line);
   }
 
@@ -76,7 +74,7 @@ class Body {
     if (const JsonValue* value = node.find(key)) plpgsql(*value, line);
   }
 
-  // Under a condition, or with its failure caught, a CREATE is one IF NOT EXISTS.
+  // A CREATE under a condition or an exception handler counts as IF NOT EXISTS.
   void guard(std::size_t first) {
     for (std::size_t i = first; i < actions.size(); ++i) {
       Action& action = actions[i];
@@ -85,17 +83,17 @@ class Body {
     }
   }
 
-  void hide(std::string why) {
-    if (opaque.empty()) opaque = std::move(why);
+  void hide(ActionDetail why) {
+    if (opaque == ActionDetail::kNone) opaque = why;
   }
 
   void dynamic(const std::string& query, std::size_t line) {
     const auto tree = parse_postgres("SELECT " + query);
-    if (!tree) return hide(kBuilds);
+    if (!tree) return hide(ActionDetail::kDynamicSql);
     const JsonValue& targets = list(child(tree->root(), "SelectStmt"), "targetList");
     const auto value =
         targets.size() == 1 ? constant_text(child(child(targets.front(), "ResTarget"), "val")) : std::nullopt;
-    if (!value) return hide(kBuilds);
+    if (!value) return hide(ActionDetail::kDynamicSql);
     sql(*value, line);
   }
 
@@ -120,7 +118,7 @@ class Body {
     return left;
   }
 
-  // A condition, an assigned value, what RAISE shows: only what it calls matters.
+  // A condition, an assigned value or an argument of RAISE. Only the functions that it calls matter.
   void expression(const std::string& query, std::size_t line) {
     const auto assigns = query.find(":=");
     const std::string value = assigns == std::string::npos ? query : query.substr(assigns + 2);
@@ -131,14 +129,14 @@ class Body {
              first.is("DELETE");
     };
     Meaning found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
-    // "x = expression" reads as a comparison, which calls the same functions. What is no expression changes nothing.
+    // "x = expression" parses as a comparison with the same calls. Text that is not an expression has no effect.
     if (found.actions.front().kind != ActionKind::kUnknown) take(std::move(found), value, line);
   }
 
   void read(std::string_view statement, std::size_t line) {
     Meaning found = read_nested(statement, depth_ + 1);
     if (found.actions.front().kind == ActionKind::kUnknown) {
-      return hide("a block of code with a statement that is not understood");
+      return hide(ActionDetail::kUnparsedStatementInBody);
     }
     take(std::move(found), statement, line);
   }
@@ -150,7 +148,7 @@ class Body {
       const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
       if (name && words.size() < kWordsMax) words.insert(name_of(Dialect::kPostgres, *token));
     }
-    read.note = kReadsInBody;
+    read.detail = ActionDetail::kReadInBody;
     read.columns.assign(words.begin(), words.end());
     for (const ObjectName& name : named) {
       if (name.kind != ObjectKind::kTable || is_of_catalogue(name)) continue;
@@ -192,22 +190,22 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Meaning& 
   if (language.empty() && is_do) language = "plpgsql";
   Body body(depth);
   if (depth > kBodyDepthMax) {
-    body.opaque = "a block of code within too many others";
+    body.opaque = ActionDetail::kBodyTooDeep;
   } else if (language == "plpgsql") {
     if (const auto parsed = parse_plpgsql(statement)) {
       body.plpgsql(parsed->root());
     } else {
-      body.opaque = "a block of code that is not understood";
+      body.opaque = ActionDetail::kUnparsedBody;
     }
   } else if (node.contains("sql_body")) {
     body.atomic(child(node, "sql_body"));
   } else if (language == "sql") {
     body.sql(option_text(options, "as"));
   } else {
-    body.opaque = "code in another language than SQL and PL/pgSQL";
+    body.opaque = ActionDetail::kOtherLanguage;
   }
-  if (!body.opaque.empty()) {
-    body.actions.push_back(act(ActionKind::kOpaque, {}, "runs " + body.opaque + ", and what it does cannot be told"));
+  if (body.opaque != ActionDetail::kNone) {
+    body.actions.push_back(act(ActionKind::kOpaque, {}, body.opaque));
   }
   if (!is_do) {
     meaning.actions.back().parts = std::move(body.actions);

@@ -99,7 +99,7 @@ bool passes_without(const JsonValue& expression, const std::string& column) {
   return read.null_passes && std::ranges::find(read.columns, column) != read.columns.end();
 }
 
-// What the server calls a query's column that has no AS; empty: not known.
+// The name that the server gives a result column without AS; empty if unknown.
 std::string own_name(const JsonValue& expression) {
   const JsonValue& names = expression.contains("FuncCall") ? list(child(expression, "FuncCall"), "funcname")
                                                            : list(child(expression, "ColumnRef"), "fields");
@@ -140,7 +140,7 @@ DefaultKind default_kind(const JsonValue& expression) {
     if (key == "FuncCall") {
       const JsonValue& names = list(found, "funcname");
       const auto known = names.empty() ? std::nullopt : volatility_of(view_of(names.back()));
-      // Those of an extension stand in whatever schema it was put into.
+      // An extension's functions can be in any schema.
       const bool theirs = is_builtin(names) || known == Volatility::kVolatile;
       raise(!known || !theirs                ? DefaultKind::kFunction
             : known == Volatility::kVolatile ? DefaultKind::kVolatile
@@ -156,7 +156,7 @@ DefaultKind default_kind(const JsonValue& expression) {
 std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& aliases) {
   if (!aliases.empty()) return strings(aliases);
   const JsonValue* select = &child(query, "SelectStmt");
-  while (select->contains("larg")) select = &child(*select, "larg");  // of a UNION the first names them
+  while (select->contains("larg")) select = &child(*select, "larg");  // a UNION's first branch names the columns
   std::vector<std::string> columns;
   for (const auto& item : list(*select, "targetList")) {
     const auto& target = child(item, "ResTarget");
@@ -196,8 +196,9 @@ std::string given_twice(const JsonValue& select, const JsonValue& aliases) {
   return {};
 }
 
-Action named_columns(std::vector<std::string> columns, std::string note) {
-  Action action = act(ActionKind::kSelect, {}, std::move(note));
+Action named_columns(std::vector<std::string> columns, std::string privilege) {
+  Action action = act(ActionKind::kSelect);
+  action.part = std::move(privilege);
   action.columns = std::move(columns);
   return action;
 }
@@ -241,7 +242,8 @@ Action added_column(const ObjectName& table, const JsonValue& column) {
     if (type == "CONSTR_NOTNULL") action.not_null = true;
     if (type == "CONSTR_IDENTITY") action.identity = action.not_null = action.fills_itself = true;
     if (type == "CONSTR_GENERATED") action.generated = action.fills_itself = true;
-    if (type == "CONSTR_DEFAULT") action.default_kind = DefaultKind::kConstant;  // NULL is one, and fills nothing
+    if (type == "CONSTR_DEFAULT")
+      action.default_kind = DefaultKind::kConstant;  // DEFAULT NULL is constant but fills nothing
     if (type == "CONSTR_DEFAULT" && !is_null_constant(child(constraint, "raw_expr"))) {
       action.fills_itself = true;
       action.default_kind = default_kind(child(constraint, "raw_expr"));
@@ -278,7 +280,7 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   if (constraint.contains("including")) action.parts.push_back(named_columns(strings(list(constraint, "including"))));
   if (action.constraint == ConstraintKind::kForeignKey) {
     action.other = relation(child(constraint, "pktable"));
-    action.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL wants all or none
+    action.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL requires all or none
     for (const char* when : {"fk_del_action", "fk_upd_action"}) {
       const std::string_view does = view(constraint, when);
       action.cascade = action.cascade || (!does.empty() && does != "a" && does != "r");  // not NO ACTION, RESTRICT

@@ -1,4 +1,4 @@
-// columns.h - what a table is made of: columns and constraints, wherever they are defined.
+// columns.h - reads column and constraint definitions from the parse tree.
 #pragma once
 
 #include <optional>
@@ -13,28 +13,28 @@ namespace syzygy::postgres {
 
 Action added_column(const ObjectName& table, const JsonValue& column);
 Action added_constraint(const ObjectName& object, const JsonValue& constraint);
-// What a view's query calls its columns; empty: that cannot be told from its text (SELECT *).
+// The column names of a view's query; empty if its text does not determine them (SELECT *).
 std::vector<std::string> columns_of(const JsonValue& query, const JsonValue& aliases);
 std::string collation_of(const JsonValue& column);
-// USING that only says what ALTER COLUMN ... TYPE does without it: column::type, also by way of text.
-// Gives the types on that way, in their order, which the action has as its `by`. Nullopt: it says more.
+// For a USING that only casts the column to its new type, possibly through text: the intermediate types, in order
+// (Action::casts). Nullopt if it does more.
 std::optional<std::vector<std::string>> casts_of(const JsonValue& expression, std::string_view column,
                                                  std::string_view type);
-// One of Action::parts, for columns that are only named: by INCLUDE, or behind the right that is its `note`.
-Action named_columns(std::vector<std::string> columns, std::string note = {});
+// An element of Action::parts that only lists columns: those of INCLUDE, or of a column privilege, which becomes its
+// `part`.
+Action named_columns(std::vector<std::string> columns, std::string privilege = {});
 
-// What a value depends on. Casts of constants are constants; of the functions only PostgreSQL's own are known.
+// How the expression's value varies. Casts of constants are constants; only built-in functions are known.
 DefaultKind default_kind(const JsonValue& expression);
 bool is_null_constant(const JsonValue& expression);
-// Of the name of a function: one that PostgreSQL looks for among its own first.
+// Whether PostgreSQL looks this function name up among its built-ins first.
 bool is_builtin(const JsonValue& names);
 
-// The column that the list of a SET or an INSERT names twice, or that a query gives twice; empty: none. The statement's
-// action has it as its `part`.
+// A column that a SET or INSERT list, or a query's result, names twice; empty if none. It becomes the action's `part`.
 std::string assigned_twice(const JsonValue& targets);
 std::string given_twice(const JsonValue& select, const JsonValue& aliases);
 
-// The column whose NULL makes an expression NULL, as in lower(c); or keeps a row out of a WHERE. Empty: none is known.
+// The column whose NULL makes the expression NULL, as in lower(c), or excludes the row from a WHERE; empty if unknown.
 std::string null_with(const JsonValue& expression);
 std::string left_out_with(const JsonValue& condition);
 

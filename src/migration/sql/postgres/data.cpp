@@ -1,23 +1,21 @@
-// What reads and writes rows, and code that may do anything.
+// Statements that read and write rows, and calls of arbitrary code.
 #include <set>
 
 #include "migration/sql/builtins.h"
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres/rows.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy::postgres {
 namespace {
 
-// Functions that a SELECT in a migration calls for what they compute, or for a session or sequence; every other one may
-// do anything.
+// Whether the function only computes a value or affects a session or sequence. Any other function may do anything.
 bool is_harmless_function(const JsonValue& call) {
   const JsonValue& names = list(call, "funcname");
   return is_builtin(names) && volatility_of(view_of(names.back())).has_value();
 }
 
-// SELECT, VALUES, and whatever stands in WITH: what it writes, and whether it calls what we do not know.
+// SELECT or VALUES, including its WITH clause: records what it writes and any unknown functions that it calls.
 void read_query(const JsonValue& node, Meaning& meaning) {
   if (const auto& into = child(node, "intoClause"); !into.empty()) {
     Action action = act(ActionKind::kCreate, relation(child(into, "rel")));
@@ -29,20 +27,19 @@ void read_query(const JsonValue& node, Meaning& meaning) {
   add_inner_changes(node, meaning);
   const bool writes = !meaning.actions.empty();
   std::set<std::string> called;
-  std::string_view note;
+  ActionDetail detail = ActionDetail::kNone;
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (key != "FuncCall") return true;
     const ObjectName function = qualified(list(found, "funcname"), ObjectKind::kFunction);
     if (function.name == "pg_advisory_unlock_all") meaning.frees_session_locks = true;
-    if (function.name == "nextval" || function.name == "setval") note = kMovesSequence;
+    if (function.name == "nextval" || function.name == "setval") detail = ActionDetail::kMovesSequence;
     if (!writes && !is_harmless_function(found) && called.insert(function.schema + '\n' + function.name).second) {
-      meaning.actions.push_back(act(ActionKind::kOpaque, function,
-                                    "calls the function " + function.name + ", and what it does cannot be told"));
+      meaning.actions.push_back(act(ActionKind::kOpaque, function, ActionDetail::kCallsFunction));
     }
     return true;
   });
   if (!meaning.actions.empty()) return;
-  meaning.actions.push_back(act(ActionKind::kSelect, {}, std::string(note)));
+  meaning.actions.push_back(act(ActionKind::kSelect, {}, detail));
   take_rows(node, meaning.actions.back());
   for (const auto& target : list(node, "targetList")) {
     add_setting(child(child(child(target, "ResTarget"), "val"), "FuncCall"), meaning);
@@ -60,11 +57,11 @@ void read_change(const JsonValue& node, Meaning& meaning) {
   }
   if (kind == ActionKind::kInsert) take_rows(child(child(node, "selectStmt"), "SelectStmt"), change);
   for (const auto& from : list(child(child(node, "selectStmt"), "SelectStmt"), "fromClause")) {
-    if (relation(child(from, "RangeVar")) == change.object) change.note = kReadsItself;
+    if (relation(child(from, "RangeVar")) == change.object) change.detail = ActionDetail::kInsertsFromItself;
   }
   const bool overwrites = view(child(node, "onConflictClause"), "action") == "ONCONFLICT_UPDATE";
   if (child(child(node, "selectStmt"), "SelectStmt").contains("valuesLists") && !change.reads_rows && !overwrites) {
-    change.note = kSpellsRows;
+    change.detail = ActionDetail::kInsertsValues;
   }
   const bool alone = !node.contains("fromClause") && !node.contains("usingClause") && !node.contains("joinCondition");
   if (!alone) change.reads_rows = true;
@@ -106,8 +103,7 @@ void opaque(const JsonValue& node, Meaning& meaning) {
   ObjectName procedure = qualified(list(child(node, "funccall"), "funcname"), ObjectKind::kFunction);
   const std::string name = procedure.name;
   meaning.actions.push_back(act(ActionKind::kOpaque, name.empty() ? ObjectName{} : std::move(procedure),
-                                name.empty() ? "runs a block of code, and what it does cannot be told"
-                                             : "calls " + name + ", and what it does cannot be told"));
+                                name.empty() ? ActionDetail::kRunsBlock : ActionDetail::kCallsProcedure));
 }
 
 }  // namespace

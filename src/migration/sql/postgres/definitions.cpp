@@ -1,9 +1,8 @@
-// What is created, altered, dropped and renamed besides tables: views, functions, triggers, types, schemas ...
+// CREATE, ALTER, DROP and RENAME of objects other than tables: views, functions, triggers, types, schemas and so on.
 #include <algorithm>
 
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy::postgres {
 namespace {
@@ -34,7 +33,7 @@ void read_alter_enum(const JsonValue& node, Meaning& meaning) {
   action.if_exists = flag(node, "skipIfNewValExists");
   if (!old_value.empty()) {
     action.new_name = text(node, "newVal");
-    action.note = "value";
+    action.detail = ActionDetail::kEnumValue;
   }
   meaning.actions.push_back(std::move(action));
 }
@@ -59,7 +58,7 @@ void read_trigger(const JsonValue& node, Meaning& meaning) {
   meaning.actions.push_back(std::move(action));
 }
 
-// What tells functions of one name apart: what they take.
+// The argument types that distinguish overloads.
 std::string signature(const std::vector<std::string>& types) {
   std::string all;
   for (const std::string& type : types) {
@@ -79,7 +78,8 @@ void read_alter_function(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kAlterOther, qualified(list(routine, "objname"), ObjectKind::kFunction));
   action.type = signature_of(routine);
   action.default_kind = declared_volatility(list(node, "actions"));
-  if (flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval")) action.note = kRunsAsOwner;
+  if (flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval"))
+    action.detail = ActionDetail::kSecurityDefiner;
   meaning.actions.push_back(std::move(action));
 }
 
@@ -94,11 +94,11 @@ void read_function(const JsonValue& node, Meaning& meaning) {
   }
   action.type = signature(types);
   action.default_kind = declared_volatility(list(node, "options"));
-  if (type_name(child(node, "returnType")) == "trigger") action.note = kTriggerFunction;
+  if (type_name(child(node, "returnType")) == "trigger") action.detail = ActionDetail::kTriggerFunction;
   meaning.actions.push_back(std::move(action));
 }
 
-// A name without a schema is one of the schema that is created around it.
+// Unqualified names inside CREATE SCHEMA belong to that schema.
 void put_into(const std::string& schema, Action& action) {
   for (ObjectName* name : {&action.object, &action.on, &action.other}) {
     if (!name->name.empty() && name->schema.empty()) name->schema = schema;
@@ -140,7 +140,10 @@ void read_drop(const JsonValue& node, Meaning& meaning) {
     } else {
       action.object = qualified(list(child(entry, "List"), "items"), kind);
     }
-    if (kind == ObjectKind::kOther) action.note = spoken(type);
+    if (kind == ObjectKind::kOther) {
+      action.detail = ActionDetail::kOtherObject;
+      action.detail_text = spoken(type);
+    }
     action.concurrently = flag(node, "concurrent");
     action.if_exists = flag(node, "missing_ok");
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
@@ -165,7 +168,9 @@ void read_rename(const JsonValue& node, Meaning& meaning) {
     } else if (!part.empty()) {
       if (action.object.kind == ObjectKind::kOther) action.object.kind = ObjectKind::kTable;
       action.part = part;
-      action.note = type == "OBJECT_TABCONSTRAINT" ? "constraint" : type == "OBJECT_ATTRIBUTE" ? "attribute" : "column";
+      action.detail = type == "OBJECT_TABCONSTRAINT" ? ActionDetail::kConstraint
+                      : type == "OBJECT_ATTRIBUTE"   ? ActionDetail::kAttribute
+                                                     : ActionDetail::kColumn;
     }
   } else if (node.contains("object")) {
     const auto& entry = child(node, "object");
@@ -176,7 +181,7 @@ void read_rename(const JsonValue& node, Meaning& meaning) {
     if (names.empty()) action.object.name = text(child(entry, "String"), "sval");
     if (type == "OBJECT_DOMCONSTRAINT") {
       action.part = part;
-      action.note = "constraint";
+      action.detail = ActionDetail::kConstraint;
     }
   } else {
     action.object = {kind_of(type), "", part};  // schema, role, database
@@ -231,12 +236,10 @@ void created(const JsonValue& node, Meaning& meaning) {
   meaning.actions.back().if_exists = flag(node, "if_not_exists");
 }
 
-template <const char* note>
-void cannot_tell(const JsonValue&, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kOpaque, {}, note));
+void read_event_trigger(const JsonValue&, Meaning& meaning) {
+  meaning.actions.push_back(act(ActionKind::kOpaque, {}, ActionDetail::kChangesEventTrigger));
 }
 
-constexpr char kEventTrigger[] = "changes an event trigger, and what it does to others cannot be told";
 constexpr char kExtensionName[] = "extname", kServerName[] = "servername", kTypeName[] = "typeName",
                kTypeVar[] = "typevar", kSequence[] = "sequence";
 
@@ -244,7 +247,7 @@ void read_comment(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kAlterOther);
   const JsonValue& names = list(child(child(node, "object"), "List"), "items");
   if (view(node, "objtype") == "OBJECT_COLUMN" && !names.empty()) {
-    action.note = kCommentsColumn;
+    action.detail = ActionDetail::kColumnComment;
     action.other = qualified(names, ObjectKind::kTable, 1);
     action.columns.push_back(string_of(names.back()));
   }
@@ -252,8 +255,7 @@ void read_comment(const JsonValue& node, Meaning& meaning) {
 }
 
 void read_rule(const JsonValue& node, Meaning& meaning) {
-  Action action = act(ActionKind::kOpaque, {ObjectKind::kRule, "", text(node, "rulename")},
-                      "adds a rule that rewrites what code asks, and whether code survives it cannot be told");
+  Action action = act(ActionKind::kOpaque, {ObjectKind::kRule, "", text(node, "rulename")}, ActionDetail::kAddsRule);
   action.on = relation(child(node, "relation"));
   meaning.actions.push_back(std::move(action));
 }
@@ -301,8 +303,8 @@ Family definitions() {
       {"CreateUserMappingStmt", plain<A::kCreate, O::kOther>},
       {"ImportForeignSchemaStmt", plain<A::kCreate, O::kOther>},
       {"DropUserMappingStmt", plain<A::kDrop, O::kOther>},
-      {"CreateEventTrigStmt", cannot_tell<kEventTrigger>},
-      {"AlterEventTrigStmt", cannot_tell<kEventTrigger>},
+      {"CreateEventTrigStmt", read_event_trigger},
+      {"AlterEventTrigStmt", read_event_trigger},
       {"AlterSeqStmt", plain<A::kAlterOther>},
       {"AlterFunctionStmt", read_alter_function},
       {"AlterExtensionStmt", plain<A::kAlterOther>},

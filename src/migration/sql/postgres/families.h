@@ -1,4 +1,4 @@
-// families.h - the readers of PostgreSQL's statements: one file for each family, each reader known by its node's name.
+// families.h - the readers of PostgreSQL statements, one file per family. Each reader is found by its node name.
 #pragma once
 
 #include <string>
@@ -23,21 +23,22 @@ Family servers();      // servers.cpp: VACUUM, REINDEX, databases, subscriptions
 
 // A statement of any family, by its tree: {"DropStmt": {...}}.
 void read_statement(const JsonValue& statement, Meaning& meaning);
-// As read_postgres(), of a statement that stands in `depth` bodies.
+// Like read_postgres(), for a statement nested in `depth` bodies.
 Meaning read_nested(std::string_view statement, int depth);
 
-// bodies.cpp: a DO block is judged by what it may do, and a function remembers what its body does, for who calls it.
+// bodies.cpp: a DO block gets the actions of its body, and a function stores them for its callers.
 void look_into_body(const JsonValue& tree, std::string_view statement, Meaning& meaning, int depth);
 // names.cpp: the relations, types and functions that the statement names.
 void add_names(const JsonValue& tree, Meaning& meaning);
-// data.cpp: the INSERTs, UPDATEs and DELETEs that stand within a statement, as in its WITH.
+// data.cpp: the INSERTs, UPDATEs and DELETEs nested in a statement, for example in its WITH.
 void add_inner_changes(const JsonValue& node, Meaning& meaning);
-// sessions.cpp: the SET that a call of set_config() with constants is; nothing of another call.
+// sessions.cpp: adds the SET that is equivalent to a set_config() call with constant arguments. Ignores other calls.
 void add_setting(const JsonValue& call, Meaning& meaning);
-// definitions.cpp: what a routine takes, as Action::type has it; empty: the statement does not say.
+// definitions.cpp: a routine's signature, as in Action::type; empty if the statement omits it.
 std::string signature_of(const JsonValue& routine);
 
-Action act(ActionKind kind, ObjectName object = {}, std::string note = {});
+Action act(ActionKind kind, ObjectName object = {}, ActionDetail detail = ActionDetail::kNone,
+           std::string detail_text = {});
 void refused_in_transaction(Meaning& meaning, std::string what);
 
 template <ActionKind kind, ObjectKind object = ObjectKind::kNone>
@@ -45,7 +46,7 @@ void plain(const JsonValue&, Meaning& meaning) {
   meaning.actions.push_back(act(kind, {object, "", ""}));
 }
 
-// One whose name stands under a single key.
+// A reader for statements whose object name is under a single key.
 template <ActionKind kind, ObjectKind object, const char* key>
 void named(const JsonValue& node, Meaning& meaning) {
   meaning.actions.push_back(act(kind, {object, "", text(node, key)}));

@@ -74,7 +74,7 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
   if (node.key() == "CommentStmt" && view(node, "objtype") == "OBJECT_TABLE") return std::vector<std::string>();
   if (std::ranges::find(kKinds, node.key()) == kKinds.end()) return std::nullopt;
   std::set<std::string> columns;
-  std::set<std::string> rows;  // what a whole one can be called
+  std::set<std::string> rows;  // names that can refer to a whole row
   bool all = false;
   node.walk([&](std::string_view key, const JsonValue& found) {
     all = all || key == "A_Star" || key == "InsertStmt" || flag(found, "isNatural") || found.contains("colnames") ||

@@ -1,7 +1,6 @@
-// Who may do what: GRANT, REVOKE, policies, roles, owners.
+// Privileges: GRANT, REVOKE, policies, roles and owners.
 #include "migration/sql/postgres/columns.h"
 #include "migration/sql/postgres/families.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy::postgres {
 namespace {
@@ -10,12 +9,12 @@ void read_policy(const JsonValue& node, Meaning& meaning) {
   const ObjectName table = relation(child(node, "table"));
   Action action = act(flag(node, "permissive") ? ActionKind::kCreate : ActionKind::kRestrict,
                       {ObjectKind::kPolicy, table.schema, text(node, "policy_name")});
-  if (action.kind == ActionKind::kRestrict) action.note = "adds a restrictive policy";
+  if (action.kind == ActionKind::kRestrict) action.detail = ActionDetail::kRestrictivePolicy;
   action.on = table;
   meaning.actions.push_back(std::move(action));
 }
 
-// What rights are to. Without a name: all of that kind in the schema.
+// The object of a GRANT or REVOKE. Without a name, it means all objects of that kind in the schema.
 ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
   if (entry.contains("AccessPriv")) return {ObjectKind::kRole, "", text(child(entry, "AccessPriv"), "priv_name")};
   if (entry.contains("RangeVar")) return relation(child(entry, "RangeVar"));
@@ -27,12 +26,12 @@ ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
                                                                       : ObjectName{};
 }
 
-// `columns` is which rights they are (none: all).
+// `columns` lists the privileges; empty means ALL.
 void read_grant(const JsonValue& node, Meaning& meaning) {
   const bool grants = flag(node, "is_grant");
   const bool roles = node.contains("granted_roles");
   Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {});
-  if (!grants) made.note = flag(node, "grant_option") ? "revokes the right to grant rights" : kRevokes;
+  if (!grants) made.detail = flag(node, "grant_option") ? ActionDetail::kRevokeGrantOption : ActionDetail::kRevoke;
   for (const auto& who : list(node, roles ? "grantee_roles" : "grantees")) {
     made.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
   }
@@ -52,7 +51,7 @@ void read_grant(const JsonValue& node, Meaning& meaning) {
 }
 
 void read_default_privileges(const JsonValue&, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kAlterOther, {}, std::string(kDefaultPrivileges)));
+  meaning.actions.push_back(act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges));
 }
 
 void read_create_role(const JsonValue& node, Meaning& meaning) {
@@ -69,7 +68,7 @@ void read_drop_role(const JsonValue& node, Meaning& meaning) {
 void read_drop_owned(const JsonValue& node, Meaning& meaning) {
   for (const auto& role : list(node, "roles")) {
     Action action = act(ActionKind::kDrop, {ObjectKind::kOther, "", text(child(role, "RoleSpec"), "rolename")},
-                        "everything owned by");
+                        ActionDetail::kOwnedBy);
     if (action.object.name.empty()) action.object.name = "the current role";
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
     action.position = meaning.actions.size();
@@ -78,8 +77,7 @@ void read_drop_owned(const JsonValue& node, Meaning& meaning) {
 }
 
 void read_alter_policy(const JsonValue& node, Meaning& meaning) {
-  Action action =
-      act(ActionKind::kOpaque, {}, "alters a policy, and whether it lets code do more or less cannot be told");
+  Action action = act(ActionKind::kOpaque, {}, ActionDetail::kAltersPolicy);
   action.on = relation(child(node, "table"));
   meaning.actions.push_back(std::move(action));
 }

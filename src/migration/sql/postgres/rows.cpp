@@ -24,7 +24,7 @@ bool is_nought(const JsonValue& count) {
   return constant.contains("ival") && !child(constant, "ival").contains("ival");
 }
 
-// The column of SELECT max(id) or coalesce(max(id), 0) + 1, which its index finds at once; else none.
+// The column of SELECT max(id) or coalesce(max(id), 0) + 1, which an index answers directly; otherwise empty.
 std::vector<std::string> extreme_of(const JsonValue& select) {
   std::vector<std::string> columns;
   bool more = select.contains("groupClause");
@@ -39,7 +39,7 @@ std::vector<std::string> extreme_of(const JsonValue& select) {
   return columns;
 }
 
-// LIMIT 1 of whatever comes first.
+// LIMIT 1 of an arbitrary row.
 bool takes_any_row(const JsonValue& select) {
   if (number(child(child(child(select, "limitCount"), "A_Const"), "ival"), "ival") != 1) return false;
   bool plain = std::ranges::none_of(
@@ -83,7 +83,7 @@ std::vector<std::string> found_by(const JsonValue& condition) {
     return columns;
   }
   if (const auto& either = child(condition, "BoolExpr");
-      view(either, "boolop") == "OR_EXPR") {  // by what all sides name
+      view(either, "boolop") == "OR_EXPR") {  // columns that every branch constrains
     const JsonValue& sides = list(either, "args");
     for (const auto& side : sides) {
       const std::vector<std::string> its = found_by(side);
@@ -114,7 +114,7 @@ bool is_never(const JsonValue& condition) {
 }
 
 void take_rows(const JsonValue& select, Action& action) {
-  if (const auto& first = child(select, "larg"); !first.empty()) {  // UNION and its like
+  if (const auto& first = child(select, "larg"); !first.empty()) {  // UNION, INTERSECT, EXCEPT
     for (const char* side : {"larg", "rarg"}) {
       Action part;
       take_rows(child(select, side), part);
@@ -129,7 +129,7 @@ void take_rows(const JsonValue& select, Action& action) {
       from, [](const JsonValue& one) { return !one.contains("RangeFunction") && !one.contains("RangeTableFunc"); });
   const auto& where = child(select, "whereClause");
   if (!relations || is_never(where) || is_nought(child(select, "limitCount"))) return;
-  if (action.kind == ActionKind::kSelect && takes_any_row(select)) return;  // written somewhere, one row is a copy
+  if (action.kind == ActionKind::kSelect && takes_any_row(select)) return;  // a row that is stored is still a copy
   action.reads_rows = true;
   if (from.size() == 1 && from.front().contains("RangeVar")) {
     action.found_by = where.empty() ? extreme_of(select) : found_by(where);

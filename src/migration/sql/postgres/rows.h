@@ -1,4 +1,4 @@
-// rows.h - which rows a statement looks for: all of a table, or those that constants name.
+// rows.h - determines whether a statement reads a whole table or only rows selected by constants.
 #pragma once
 
 #include <string>
@@ -9,11 +9,11 @@
 
 namespace syzygy::postgres {
 
-// The columns that a condition compares with constants, and without which it is false: "a = 1 AND b IN (2, 3)".
+// The columns that the condition requires to equal constants: "a = 1 AND b IN (2, 3)".
 std::vector<std::string> found_by(const JsonValue& condition);
 // False for every row: WHERE false, WHERE 1 = 0.
 bool is_never(const JsonValue& condition);
-// Action::reads_rows and Action::by of what takes the rows of this SelectStmt.
+// Sets Action::reads_rows and Action::found_by for an action that consumes this SelectStmt's rows.
 void take_rows(const JsonValue& select, Action& action);
 
 }  // namespace syzygy::postgres

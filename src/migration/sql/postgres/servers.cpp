@@ -1,23 +1,24 @@
-// Maintenance, databases, tablespaces, replication: what concerns the server more than the schema.
+// Server-level statements: maintenance, databases, tablespaces and replication.
 #include "migration/sql/postgres/families.h"
 
 namespace syzygy::postgres {
 namespace {
 
 void read_vacuum(const JsonValue& node, Meaning& meaning) {
-  const bool full = has_option(list(node, "options"), "full");
+  const ActionDetail detail =
+      has_option(list(node, "options"), "full") ? ActionDetail::kVacuumFull : ActionDetail::kNone;
   for (const auto& item : list(node, "rels")) {
-    meaning.actions.push_back(act(ActionKind::kMaintenance, relation(child(child(item, "VacuumRelation"), "relation")),
-                                  full ? "VACUUM FULL" : ""));
+    meaning.actions.push_back(
+        act(ActionKind::kMaintenance, relation(child(child(item, "VacuumRelation"), "relation")), detail));
   }
   if (meaning.actions.empty()) {
-    meaning.actions.push_back(act(ActionKind::kMaintenance, {}, full ? "VACUUM FULL" : ""));
+    meaning.actions.push_back(act(ActionKind::kMaintenance, {}, detail));
   }
   if (flag(node, "is_vacuumcmd")) refused_in_transaction(meaning, "VACUUM");
 }
 
 void read_cluster(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kMaintenance, relation(child(node, "relation")), "CLUSTER"));
+  meaning.actions.push_back(act(ActionKind::kMaintenance, relation(child(node, "relation")), ActionDetail::kCluster));
   if (!node.contains("relation")) refused_in_transaction(meaning, "CLUSTER without a table");
 }
 
@@ -34,7 +35,7 @@ void read_reindex(const JsonValue& node, Meaning& meaning) {
 
 void read_refresh(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kMaintenance, relation(child(node, "relation"), ObjectKind::kMaterializedView),
-                      "REFRESH MATERIALIZED VIEW");
+                      ActionDetail::kRefresh);
   action.concurrently = flag(node, "concurrent");
   meaning.actions.push_back(std::move(action));
 }

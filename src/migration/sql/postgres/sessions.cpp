@@ -14,28 +14,30 @@ void read_transaction(const JsonValue& node, Meaning& meaning) {
   const auto is = [&](std::string_view what) { return kind == what; };
   if (is("TRANS_STMT_BEGIN") || is("TRANS_STMT_START")) {
     meaning.plain_wrapper = list(node, "options").empty();
-    meaning.actions.push_back(act(ActionKind::kBegin, {}, "BEGIN"));
+    meaning.actions.push_back(act(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
   } else if (is("TRANS_STMT_COMMIT")) {
     meaning.plain_wrapper = !flag(node, "chain");
-    meaning.actions.push_back(act(ActionKind::kCommit, {}, "COMMIT"));
+    meaning.actions.push_back(act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
   } else if (is("TRANS_STMT_SAVEPOINT") || is("TRANS_STMT_RELEASE") || is("TRANS_STMT_ROLLBACK_TO")) {
     meaning.actions.push_back(act(ActionKind::kSavepoint));
   } else if (is("TRANS_STMT_ROLLBACK")) {
-    meaning.actions.push_back(act(ActionKind::kRollback, {}, "ROLLBACK"));
+    meaning.actions.push_back(act(ActionKind::kRollback, {}, ActionDetail::kTransactionControl, "ROLLBACK"));
   } else {
-    meaning.actions.push_back(act(ActionKind::kCommit, {}, "a two-phase commit"));  // PREPARE, COMMIT/ROLLBACK PREPARED
+    meaning.actions.push_back(
+        act(ActionKind::kCommit, {}, ActionDetail::kTwoPhaseCommit));  // PREPARE, COMMIT/ROLLBACK PREPARED
   }
 }
 
 void read_set(const JsonValue& node, Meaning& meaning) {
-  Action action = act(ActionKind::kSession, {}, text(node, "name"));
-  if (view(node, "kind") == "VAR_RESET_ALL") action.note = kResetsAll;
+  Action action = act(ActionKind::kSession);
+  action.setting = text(node, "name");
+  if (view(node, "kind") == "VAR_RESET_ALL") action.detail = ActionDetail::kResetAll;
   if (flag(node, "is_local")) action.part = kSetLocal;
   for (const auto& argument : list(node, "args")) {
     const auto& constant = child(argument, "A_Const");
     action.new_name = constant.contains("ival") ? std::to_string(number(child(constant, "ival"), "ival"))
                                                 : text(child(constant, "sval"), "sval");
-    if (action.note == "search_path") action.columns.push_back(action.new_name);
+    if (action.setting == "search_path") action.columns.push_back(action.new_name);
   }
   meaning.actions.push_back(std::move(action));
 }
@@ -46,7 +48,7 @@ void read_lock(const JsonValue& node, Meaning& meaning) {
       "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"};
   const auto mode = static_cast<std::size_t>(number(node, "mode"));
   for (const auto& item : list(node, "relations")) {
-    Action action = act(ActionKind::kSession, relation(child(item, "RangeVar")), "LOCK");
+    Action action = act(ActionKind::kSession, relation(child(item, "RangeVar")), ActionDetail::kLock);
     action.new_name = mode < kModes.size() ? kModes[mode] : "";
     action.position = meaning.actions.size();
     meaning.actions.push_back(std::move(action));
@@ -68,10 +70,11 @@ void add_setting(const JsonValue& call, Meaning& meaning) {
   const auto& name = child(given.front(), "A_Const");
   const auto& value = child(*std::next(given.begin()), "A_Const");
   if (!name.contains("sval") || !value.contains("sval")) return;
-  Action action = act(ActionKind::kSession, {}, text(child(name, "sval"), "sval"));
+  Action action = act(ActionKind::kSession);
+  action.setting = text(child(name, "sval"), "sval");
   action.new_name = text(child(value, "sval"), "sval");
   if (flag(child(child(given.back(), "A_Const"), "boolval"), "boolval")) action.part = kSetLocal;
-  if (action.note == "search_path") {
+  if (action.setting == "search_path") {
     Lexer lexer(Dialect::kPostgres, action.new_name);
     while (const auto token = lexer.next_visible()) {
       if (token->kind != LexemeKind::kWord && token->kind != LexemeKind::kQuotedName) continue;

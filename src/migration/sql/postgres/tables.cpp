@@ -29,8 +29,8 @@ void add_columns(const JsonValue& expression, std::vector<std::string>& to) {
 Action alter_command(const ObjectName& object, const JsonValue& command, Meaning& meaning) {
   const std::string_view type = view(command, "subtype");
   const auto& definition = child(command, "def");
-  const auto named = [&](ActionKind kind, std::string note = {}) {
-    Action action = act(kind, object, std::move(note));
+  const auto named = [&](ActionKind kind, ActionDetail detail = ActionDetail::kNone) {
+    Action action = act(kind, object, detail);
     action.part = text(command, "name");
     action.if_exists = flag(command, "missing_ok");
     action.cascade = view(command, "behavior") == "DROP_CASCADE";
@@ -51,15 +51,14 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
     return action;
   }
   if (type == "AT_AddIdentity") {
-    Action action = named(ActionKind::kSetDefault, "makes it an identity column");
+    Action action = named(ActionKind::kSetDefault);
     action.identity = true;
     return action;
   }
-  if (type == "AT_DropIdentity") return named(ActionKind::kDropDefault, "its identity");
-  if (type == "AT_DropExpression") return named(ActionKind::kDropDefault, "its generated expression");
+  if (type == "AT_DropIdentity" || type == "AT_DropExpression") return named(ActionKind::kDropDefault);
   // Only a grammar of PostgreSQL 17 gets here; for that of 15 newer_syntax.cpp writes it as SET DEFAULT.
   if (type == "AT_SetExpression") {
-    Action action = named(ActionKind::kSetDefault, std::string(kSetsExpression));
+    Action action = named(ActionKind::kSetDefault, ActionDetail::kSetExpression);
     action.default_kind = default_kind(definition);
     return action;
   }
@@ -77,7 +76,8 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
   if (type == "AT_DropConstraint") return named(ActionKind::kDropConstraint);
   if (type == "AT_ValidateConstraint") return named(ActionKind::kValidateConstraint);
   if (type == "AT_AttachPartition" || type == "AT_AddInherit") {
-    Action action = named(ActionKind::kAttachPartition, type == "AT_AddInherit" ? "INHERIT" : "");
+    Action action =
+        named(ActionKind::kAttachPartition, type == "AT_AddInherit" ? ActionDetail::kInherit : ActionDetail::kNone);
     action.other = relation(type == "AT_AddInherit" ? child(definition, "RangeVar")
                                                     : child(child(definition, "PartitionCmd"), "name"));
     action.default_partition = flag(child(child(definition, "PartitionCmd"), "bound"), "is_default");
@@ -88,40 +88,33 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
     const auto& partition = child(child(definition, "PartitionCmd"), "name");
     action.part = text(partition, "relname");
     action.other = relation(type == "AT_DropInherit" ? child(definition, "RangeVar") : partition);
-    if (type == "AT_DropInherit") action.note = "NO INHERIT";
-    if (type == "AT_DetachPartitionFinalize") action.note = "FINALIZE";
+    if (type == "AT_DropInherit") action.detail = ActionDetail::kNoInherit;
+    if (type == "AT_DetachPartitionFinalize") action.detail = ActionDetail::kFinalize;
     action.concurrently = flag(child(definition, "PartitionCmd"), "concurrent");
     if (action.concurrently) refused_in_transaction(meaning, "ALTER TABLE ... DETACH PARTITION ... CONCURRENTLY");
     return action;
   }
   if (type.ends_with("RowSecurity")) {
     const bool on = type == "AT_EnableRowSecurity" || type == "AT_ForceRowSecurity";
-    Action action = on ? named(ActionKind::kRestrict, std::string(kSecuresRows)) : named(ActionKind::kGrant);
+    Action action = on ? named(ActionKind::kRestrict, ActionDetail::kEnableRowSecurity) : named(ActionKind::kGrant);
     action.new_name = type.contains("Force") ? "FORCE" : "ENABLE";
     return action;
   }
   if (type.ends_with("Trig") || type.ends_with("TrigAll") || type.ends_with("TrigUser") || type.ends_with("Rule")) {
-    Action action =
-        named(ActionKind::kOpaque, "turns triggers or rules on or off, and what code relies on them cannot be told");
+    Action action = named(ActionKind::kOpaque, ActionDetail::kTogglesTriggers);
     action.new_name = type.starts_with("AT_Disable") ? "DISABLE" : "ENABLE";
     if (action.part.empty()) action.part = type.ends_with("User") ? "USER" : "ALL";
     return action;
   }
-  static const std::map<std::string_view, const char*> kOthers = {{"AT_SetTableSpace", "SET TABLESPACE"},
-                                                                  {"AT_SetLogged", "SET LOGGED"},
-                                                                  {"AT_SetUnLogged", "SET UNLOGGED"},
-                                                                  {"AT_SetAccessMethod", "SET ACCESS METHOD"},
-                                                                  {"AT_ClusterOn", "CLUSTER ON"},
-                                                                  {"AT_ReplicaIdentity", "REPLICA IDENTITY"},
-                                                                  {"AT_SetRelOptions", "SET options"},
-                                                                  {"AT_ResetRelOptions", "RESET options"},
-                                                                  {"AT_SetStatistics", "SET STATISTICS"},
-                                                                  {"AT_SetStorage", "SET STORAGE"},
-                                                                  {"AT_ChangeOwner", "OWNER"},
-                                                                  {"AT_SetCompression", "SET COMPRESSION"},
-                                                                  {"AT_AlterConstraint", "ALTER CONSTRAINT"}};
+  static const std::map<std::string_view, ActionDetail> kOthers = {
+      {"AT_SetTableSpace", ActionDetail::kSetTablespace},     {"AT_SetLogged", ActionDetail::kSetLogged},
+      {"AT_SetUnLogged", ActionDetail::kSetUnlogged},         {"AT_SetAccessMethod", ActionDetail::kSetAccessMethod},
+      {"AT_ReplicaIdentity", ActionDetail::kReplicaIdentity}, {"AT_SetRelOptions", ActionDetail::kSetOptions},
+      {"AT_SetStorage", ActionDetail::kSetStorage},           {"AT_ChangeOwner", ActionDetail::kChangeOwner},
+      {"AT_SetCompression", ActionDetail::kSetCompression},   {"AT_AlterConstraint", ActionDetail::kAlterConstraint},
+  };
   const auto other = kOthers.find(type);
-  return named(ActionKind::kAlterOther, other != kOthers.end() ? other->second : "");
+  return named(ActionKind::kAlterOther, other != kOthers.end() ? other->second : ActionDetail::kNone);
 }
 
 void read_alter_table(const JsonValue& node, Meaning& meaning) {
@@ -158,13 +151,13 @@ void read_create_table(const JsonValue& node, Meaning& meaning) {
     }
     if (const auto& like = child(element, "TableLikeClause"); !like.empty()) {
       action.other = relation(child(like, "relation"));
-      action.note = "LIKE";
+      action.detail = ActionDetail::kLike;
     }
     ++position;
   }
   if (const JsonValue& parents = list(node, "inhRelations"); !parents.empty()) {
     action.other = relation(child(parents.front(), "RangeVar"));
-    action.note = node.contains("partbound") ? "PARTITION OF" : "INHERITS";
+    action.detail = node.contains("partbound") ? ActionDetail::kPartitionOf : ActionDetail::kInherits;
     action.default_partition = flag(child(node, "partbound"), "is_default");
   }
   if (node.contains("partspec")) {
@@ -185,10 +178,10 @@ void read_create_table_as(const JsonValue& node, Meaning& meaning) {
   Action action = act(ActionKind::kCreate, relation(target, kind_of(text(node, "objtype"))));
   action.temporary = is_temporary(target);
   action.if_exists = flag(node, "if_not_exists");
-  action.note = "AS";
+  action.detail = ActionDetail::kAsQuery;
   action.part = given_twice(child(child(node, "query"), "SelectStmt"), list(child(node, "into"), "colNames"));
   if (view(child(node, "into"), "onCommit") == "ONCOMMIT_DROP") action.type = kEndsAtCommit;
-  if (!flag(child(node, "into"), "skipData")) {  // WITH NO DATA a view has no column that could be read
+  if (!flag(child(node, "into"), "skipData")) {  // WITH NO DATA leaves a view unreadable
     take_rows(child(child(node, "query"), "SelectStmt"), action);
     if (action.object.kind == ObjectKind::kMaterializedView) {
       action.columns = columns_of(child(node, "query"), list(child(node, "into"), "colNames"));
@@ -202,7 +195,7 @@ void read_index(const JsonValue& node, Meaning& meaning) {
   const ObjectName table = relation(child(node, "relation"));
   Action action = act(ActionKind::kCreate, {ObjectKind::kIndex, table.schema, text(node, "idxname")});
   action.on = table;
-  if (!flag(child(node, "relation"), "inh")) action.note = "ONLY";
+  if (!flag(child(node, "relation"), "inh")) action.detail = ActionDetail::kOnOnly;
   action.type = text(node, "accessMethod");
   action.concurrently = flag(node, "concurrent");
   action.if_exists = flag(node, "if_not_exists");

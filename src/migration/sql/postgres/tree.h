@@ -1,4 +1,4 @@
-// tree.h - libpg_query's tree, read without exceptions: what is absent reads as empty; and the names and types in it.
+// tree.h - accessors for libpg_query's tree, and for its names and types. They never throw: absent nodes read as empty.
 #pragma once
 
 #include <string>
@@ -14,23 +14,23 @@ const JsonValue& child(const JsonValue& node, std::string_view key);
 const JsonValue& list(const JsonValue& node, std::string_view key);
 std::string_view view(const JsonValue& node, std::string_view key);
 std::string text(const JsonValue& node, std::string_view key);
-std::int64_t number(const JsonValue& node, std::string_view key);  // which the parser leaves out where it is 0
+std::int64_t number(const JsonValue& node, std::string_view key);  // the parser omits zeros
 bool flag(const JsonValue& node, std::string_view key);
 std::string_view view_of(const JsonValue& value);
 std::string string_of(const JsonValue& value);
 std::vector<std::string> strings(const JsonValue& items);
 
 bool is_temporary(const JsonValue& range_var);
-// A temporary one lives in a schema of its own, whatever else has its name.
+// A temporary relation is placed in its own schema, apart from others of the same name.
 ObjectName relation(const JsonValue& range_var, ObjectKind kind = ObjectKind::kTable);
-// A list of String nodes: [database.][schema.]name; without so many at its end.
+// Reads a list of String nodes, [database.][schema.]name, ignoring the last `without` of them.
 ObjectName qualified(const JsonValue& names, ObjectKind kind, std::size_t without = 0);
 std::string type_name(const JsonValue& type);
 ObjectKind kind_of(std::string_view object_type);
-// "OBJECT_EVENT_TRIGGER" -> "event trigger": for the kinds that have no word of their own here.
+// "OBJECT_EVENT_TRIGGER" -> "event trigger", for kinds that ObjectKind does not list.
 std::string spoken(std::string_view object_type);
 
-// Of a statement's options: it is there and on; it is there and off.
+// Whether an option is present and on, or present and off.
 bool has_option(const JsonValue& options, std::string_view name);
 bool option_is_off(const JsonValue& options, std::string_view name);
 

@@ -1,4 +1,4 @@
-// told_stage.h - the stage of a migration of which like statements are told a few times (sql/like_statements.h).
+// deduplicated_stage.h - infers the stage from deduplicated statements (sql/deduplication.h).
 #pragma once
 
 #include <cstddef>
@@ -8,9 +8,9 @@
 
 namespace syzygy {
 
-// As decide_stage() says it of all the statements. `times`: for how many each of those that are told stands.
+// Gives the same result as decide_stage() on the whole script. `times` is how many statements each one represents.
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<JudgedStatement>& judged,
+                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules, const std::vector<std::size_t>& times);
 
 }  // namespace syzygy

@@ -1,7 +1,9 @@
-#include "migration/rules/own_words.h"
+#include "migration/rules/tool_syntax.h"
 
 #include <algorithm>
 #include <array>
+
+#include "migration/stage/transaction.h"
 
 namespace syzygy {
 namespace {
@@ -10,20 +12,20 @@ struct Words {
   std::string_view format;
   std::string_view mark;      // on a line of its own
   std::string_view below;     // further lines that the mark needs
-  bool in_a_sentence = true;  // the mark may stand where a sentence has ours
+  bool in_a_sentence = true;  // the mark can replace ours within a sentence
   // For "write ... into the file", where the mark alone would not do.
   std::string_view write = {};
 };
-constexpr std::string_view kIntoFile = " into the file";
+constexpr std::string_view kIntoFile = kNoTransactionAdvice.substr(kOutsideMark.size());
 
 constexpr std::array kWords = {
     Words{"goose", "-- +goose NO TRANSACTION", "-- +goose Up\n"},
-    Words{"dbmate", "-- migrate:up transaction:false", "", true, "transaction:false behind -- migrate:up"},
-    // Which counts only above an empty line.
+    Words{"dbmate", "-- migrate:up transaction:false", "", true, "transaction:false after -- migrate:up"},
+    // Atlas reads the directive only above an empty line.
     Words{"atlas", "-- atlas:txmode none", "\n", true,
           "-- atlas:txmode none above an empty line at the top of the file"},
     Words{"sqlx", "-- no-transaction", "", true, "-- no-transaction into the first line of the file"},
-    Words{"sql-migrate", "-- +migrate Up notransaction", "", true, "notransaction behind -- +migrate Up"},
+    Words{"sql-migrate", "-- +migrate Up notransaction", "", true, "notransaction after -- +migrate Up"},
     Words{"tern", "---- tern: disable-tx ----", ""},
     Words{"flyway", "-- with executeInTransaction=false in NAME.sql.conf beside the file", "", false,
           "executeInTransaction=false into NAME.sql.conf beside the file"},

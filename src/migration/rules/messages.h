@@ -1,4 +1,4 @@
-// words.h - how checks name things in their messages, and the questions that several of them ask.
+// messages.h - text helpers and predicates that several rules share.
 #pragma once
 
 #include <cstddef>
@@ -18,21 +18,20 @@ std::string sql_name(std::string_view name);
 // "a, b"
 std::string sql_names(const std::vector<std::string>& names);
 
-// The action stands in a DO block, or in a routine that the statement calls or defines.
+// Whether the action is in a DO block, or in a routine that the statement calls or defines.
 bool in_body(const Subject& subject);
-// The statement with CONCURRENTLY behind INDEX and without IF NOT EXISTS, which would hide a failed build; all else as
-// it is written.
+// The statement with CONCURRENTLY added and IF NOT EXISTS removed, which would hide a failed build.
 std::string concurrently_text(const Subject& subject);
 // "ALTER TABLE t ADD ... NOT VALID;" and the VALIDATE, with the action's own clause as it is written; `name` is what
 // the server calls the constraint.
 std::string not_valid_text(const Action& action, const Subject& subject, std::string_view name);
-// Where the clause that begins at `offset` ends: at a comma on its own level, or with the statement.
+// The end of the clause that begins at `offset`: the next comma at the same depth, or the end of the statement.
 std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset);
 
-// How to add a constraint whose index is built CONCURRENTLY before: `constraint` is UNIQUE or PRIMARY KEY.
+// Advice to build the index CONCURRENTLY before adding the constraint. `constraint` is UNIQUE or PRIMARY KEY.
 std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint);
 
-// The table that an action is about: its object, or what an index or trigger stands on.
+// The action's object or, for an index or trigger, its table.
 ObjectName table_of(const Action& action, const Schema& schema);
 
 bool adds(const Action& action, ConstraintKind kind);

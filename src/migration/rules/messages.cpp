@@ -1,4 +1,4 @@
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 
 #include <algorithm>
 
@@ -73,7 +73,7 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
   const std::size_t begin = std::min(offset_of(subject.dialect, statement, action), statement.size());
   const std::string alter = "ALTER TABLE " + sql_name(action.object);
   return alter + " " + statement.substr(begin, clause_end(subject.dialect, statement, begin) - begin) +
-         " NOT VALID;\n-- in a transaction of its own\n" + alter + " VALIDATE CONSTRAINT " + sql_name(name) + ";";
+         " NOT VALID;\n-- in a separate transaction\n" + alter + " VALIDATE CONSTRAINT " + sql_name(name) + ";";
 }
 
 std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint) {
@@ -87,7 +87,7 @@ std::string with_index_before(const Action& action, const Subject& subject, std:
   if (!action.parts.empty()) columns += " INCLUDE (" + sql_names(action.parts.front().columns) + ")";
   if (action.constraint == ConstraintKind::kUnique && !action.null_passes) columns += " NULLS NOT DISTINCT";
   return "-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " + index + " ON " + table + columns +
-         ";\n-- then, in a migration of its own\nALTER TABLE " + table + " ADD " + std::string(constraint) +
+         ";\n-- then, in a separate migration\nALTER TABLE " + table + " ADD " + std::string(constraint) +
          " USING INDEX " + index + (action.deferrable ? " DEFERRABLE" : "") +
          (action.deferred ? " INITIALLY DEFERRED" : "") + ";";
 }

@@ -1,4 +1,4 @@
-#include "migration/stage/judge.h"
+#include "migration/stage/classifier.h"
 
 #include <algorithm>
 #include <array>
@@ -7,23 +7,22 @@
 #include <set>
 #include <utility>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "migration/schema/types.h"
 #include "migration/sql/conditions.h"
-#include "migration/sql/readers.h"
 #include "migration/sql/sqlite_replay.h"
-#include "migration/stage/story.h"
+#include "migration/stage/lookahead.h"
 
 namespace syzygy {
 namespace {
 
-// The names in `why` are as a file spells them, with whatever stands between their quotes.
-Judgement pre(std::string_view why) { return {Verdict::kPreDeploy, shown(why)}; }
-Judgement post(std::string_view why) { return {Verdict::kPostDeploy, shown(why)}; }
-Judgement ambiguous(std::string_view why) { return {Verdict::kAmbiguous, shown(why)}; }
-Judgement neutral(std::string_view why) { return {Verdict::kNeutral, shown(why)}; }
+// Quoted names in `why` can contain any character, so they are escaped.
+Classification pre(std::string_view why) { return {Verdict::kPreDeploy, shown(why)}; }
+Classification post(std::string_view why) { return {Verdict::kPostDeploy, shown(why)}; }
+Classification ambiguous(std::string_view why) { return {Verdict::kAmbiguous, shown(why)}; }
+Classification neutral(std::string_view why) { return {Verdict::kNeutral, shown(why)}; }
 
-Judgement nothing_noticed() { return neutral("changes nothing that code could notice"); }
+Classification nothing_noticed() { return neutral("has no effect on running code"); }
 
 std::string part_of(const Action& action, std::string_view word) {
   return std::string(word) + (action.part.empty() ? "" : " " + action.part) + " of " + describe(action.object);
@@ -56,59 +55,61 @@ bool holds_all(const Items& all, const Items& of) {
   return std::ranges::all_of(of, [&](const auto& one) { return std::ranges::find(all, one) != all.end(); });
 }
 
-Judgement judge_added_column(const Action& action) {
+Classification classify_added_column(const Action& action) {
   const std::string what = "adds " + part_of(action, "column");
   if (action.not_null && !action.fills_itself) {
     return ambiguous(
         what +
-        ", NOT NULL without a default: before the deployment it breaks what old code inserts, after it new "
-        "code lacks it; add it with a DEFAULT, and drop that in a post_deploy migration");
+        " as NOT NULL without a default: before the deployment it breaks old code's inserts, and after it new code "
+        "lacks the column; add it with a DEFAULT, and drop the default in a post_deploy migration");
   }
   const bool one_value_for_all = action.constant_default && (action.constraint == ConstraintKind::kUnique ||
                                                              action.constraint == ConstraintKind::kPrimaryKey);
   if (one_value_for_all) {
     return ambiguous(what +
-                     ", unique with one default for all rows, which fails at the second row that old code inserts");
+                     " as unique with the same default for all rows, so the second row that old code inserts fails");
   }
   for (const Action& part : action.parts) {
     if (action.fills_itself || part.null_passes || part.constraint == ConstraintKind::kForeignKey) continue;
-    return ambiguous(what + " with a " + std::string(word(part.constraint)) +
-                     " that may refuse the NULL which old code leaves there; add that in a post_deploy migration");
+    return ambiguous(
+        what + " with a " + std::string(word(part.constraint)) +
+        " that may reject the NULL that old code leaves there; add the constraint in a post_deploy migration");
   }
   return pre(what);
 }
 
-// Dropped and created again in one migration: old code survives it only where the new one is to it as the old one was.
-Judgement judge_made_anew(const Action& gone) {
+// An object that is dropped and recreated is safe for old code only if the new one is compatible.
+Classification classify_recreated(const Action& gone) {
   const bool renames = gone.kind == ActionKind::kRename;
   const std::string what = (renames ? "renames " : "drops ") + describe(gone.object) + (renames ? " away" : "") +
-                           (gone.if_exists ? ", if it is there," : "") + " and creates it anew, and whether ";
+                           (gone.if_exists ? ", if it exists," : "") +
+                           " and recreates it, and it is not known whether ";
   switch (gone.object.kind) {
     case ObjectKind::kTable:
-      return ambiguous(what + "old code uses the one that was there cannot be told; pre_deploy is right where there " +
-                       "is none yet");
+      return ambiguous(what + "old code uses the previous one; pre_deploy is correct if the table does not exist yet");
     case ObjectKind::kView:
     case ObjectKind::kMaterializedView:
-      return ambiguous(what + "the new one has every column that old code reads cannot be told; where it has, it is " +
+      return ambiguous(what + "the new one has every column that old code reads; if it does, the stage is " +
                        "pre_deploy");
     case ObjectKind::kFunction:
-      return ambiguous(what + "the new one takes and gives what old code expects cannot be told; where it does, it " +
-                       "is pre_deploy");
+      return ambiguous(what +
+                       "the new one accepts and returns what old code expects; if it does, the stage is pre_deploy");
     case ObjectKind::kIndex:
-      return ambiguous(what + "old code relies on what the old one keeps unique or fast cannot be told; give the new " +
-                       "one another name, and drop the old one in a post_deploy migration");
+      return ambiguous(what +
+                       "old code relies on the old one for uniqueness or speed; give the new one another name, and "
+                       "drop the old one in a post_deploy migration");
     case ObjectKind::kPolicy:
-      return ambiguous(what + "the new one lets old code do all that it does cannot be told; where it does, it is " +
+      return ambiguous(what + "the new one permits everything that old code does; if it does, the stage is " +
                        "pre_deploy");
     default:
-      return ambiguous(what + "the new one is what old code needs cannot be told; where it is, it is pre_deploy");
+      return ambiguous(what + "the new one is compatible with old code; if it is, the stage is pre_deploy");
   }
 }
 
-// What several actions are together.
+// Combines the classifications of several actions.
 class Sum {
  public:
-  void add(const Judgement& one) {
+  void add(const Classification& one) {
     if (total_ && total_->verdict == Verdict::kAmbiguous) return;
     if (one.verdict == Verdict::kNeutral) return;
     if (!total_ || one.verdict == Verdict::kAmbiguous) {
@@ -119,59 +120,59 @@ class Sum {
                          one.why + (first_is_pre ? " (post_deploy)" : " (pre_deploy)"));
     }
   }
-  // Once, at the end.
-  [[nodiscard]] Judgement total() { return total_ ? std::move(*total_) : nothing_noticed(); }
+  // Call once, at the end.
+  [[nodiscard]] Classification total() { return total_ ? std::move(*total_) : nothing_noticed(); }
 
  private:
-  std::optional<Judgement> total_;
+  std::optional<Classification> total_;
 };
 
-class Judge {
+class Classifier {
  public:
-  Judge(const std::vector<Meaning>& migration, bool no_transaction, Stage new_constraint, Schema& schema,
-        const Witness& witness)
-      : story_(migration, no_transaction), new_constraint_(new_constraint), schema_(schema), witness_(witness) {}
+  Classifier(const std::vector<Meaning>& migration, bool no_transaction, Stage new_constraint, Schema& schema,
+             const Witness& witness)
+      : lookahead_(migration, no_transaction), new_constraint_(new_constraint), schema_(schema), witness_(witness) {}
 
-  JudgedStatement next(const Meaning& meaning) {
-    JudgedStatement judged;
-    judged.actions.resize(meaning.actions.size());
+  ClassifiedStatement next(const Meaning& meaning) {
+    ClassifiedStatement classified;
+    classified.actions.resize(meaning.actions.size());
     for (const Action* action : in_order(meaning)) {
-      judged.actions[static_cast<std::size_t>(action - meaning.actions.data())] = look(*action);
+      classified.actions[static_cast<std::size_t>(action - meaning.actions.data())] = look(*action);
     }
     schema_.note_readers(meaning);
     Sum sum;
-    for (const JudgedAction& one : judged.actions) sum.add(one.judgement);
-    judged.whole = sum.total();
+    for (const ClassifiedAction& one : classified.actions) sum.add(one.classification);
+    classified.whole = sum.total();
     ++statement_;
-    return judged;
+    return classified;
   }
 
  private:
-  // Judged by what stands before it; then it has happened.
-  JudgedAction look(const Action& action) {
-    JudgedAction judged;
+  // Classifies the action against the current schema, then applies it.
+  ClassifiedAction look(const Action& action) {
+    ClassifiedAction classified;
     const auto* const body = action.kind == ActionKind::kOpaque ? schema_.body_of(action.object) : nullptr;
-    if (body != nullptr) {  // a routine does what its body does
+    if (body != nullptr) {  // a call has the effects of the routine's body
       Sum sum;
       for (const Action& inner : std::vector(*body)) {
-        sum.add(judge(inner, use_of(inner)));
+        sum.add(classify(inner, use_of(inner)));
         if (witness_) witness_(inner, action, statement_, {});
         schema_.apply(inner);
       }
-      judged.judgement = sum.total();
-      return judged;
+      classified.classification = sum.total();
+      return classified;
     }
-    judged.use = use_of(action);
-    judged.made_anew = story_.is_made_anew(action);
-    judged.given_back = action.kind == ActionKind::kDropConstraint && is_added_again(action);
-    judged.judgement = judge(action, judged.use);
-    if (witness_) witness_(action, action, statement_, judged);
+    classified.use = use_of(action);
+    classified.recreated = lookahead_.is_recreated(action);
+    classified.restored = action.kind == ActionKind::kDropConstraint && is_added_again(action);
+    classified.classification = classify(action, classified.use);
+    if (witness_) witness_(action, action, statement_, classified);
     schema_.apply(action);
-    if (action.constraint != ConstraintKind::kNone && judged.use == Use::kInUse) note_relied_on(action);
-    return judged;
+    if (action.constraint != ConstraintKind::kNone && classified.use == Use::kInUse) note_relied_on(action);
+    return classified;
   }
 
-  // Old code keeps the constraint for what it leaves in new columns: the rest of the migration must not change that.
+  // Records the new columns that must stay NULL for old code to satisfy the constraint.
   void note_relied_on(const Action& constraint) {
     const ObjectName& table = constraint.on.name.empty() ? constraint.object : constraint.on;
     const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
@@ -184,9 +185,9 @@ class Judge {
     }
   }
 
-  // The story knows one file: not what OR REPLACE finds there, nor whose rows a table holds.
+  // The lookahead sees only this file, so it cannot know whether OR REPLACE or IF NOT EXISTS found an existing object.
   [[nodiscard]] bool passes(const ObjectName& object) const {
-    if (!story_.passes(object)) return false;
+    if (!lookahead_.passes(object)) return false;
     if (object.kind != ObjectKind::kFunction) return schema_.use_of(object) != Use::kPerhapsNew;
     return !schema_.is_replaced(object) || schema_.use_of(object) != Use::kInUse;
   }
@@ -194,83 +195,84 @@ class Judge {
   [[nodiscard]] Use use_of(const Action& action) const {
     const bool writes =
         action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
-    if (writes && schema_.kind_of(action.object) == ObjectKind::kView) return Use::kInUse;  // the rows are a table's
+    if (writes && schema_.kind_of(action.object) == ObjectKind::kView)
+      return Use::kInUse;  // the rows belong to a table
     if (passes(action.object) || passes(action.on)) return Use::kTemporary;
-    // What is put on a table is as much in use as the table, however new its own name is.
+    // An object on a table is in use if the table is, even if the object itself is new.
     const bool put_on = creates(action) && !action.on.name.empty();
     Use use = put_on ? Use::kInUse : schema_.use_of(action);
     if (use == Use::kInUse) use = schema_.use_of(action.on);
-    // IF NOT EXISTS proves nothing: what takes away is judged as if the thing had been there.
+    // After IF NOT EXISTS the object may have existed, so destructive actions assume that it did.
     return use == Use::kPerhapsNew && takes_away(action) ? Use::kInUse : use;
   }
 
-  Judgement judge(const Action& action, Use use) {
-    if (action.kind == ActionKind::kUnknown) return ambiguous(action.note);
+  Classification classify(const Action& action, Use use) {
+    if (action.kind == ActionKind::kUnknown) return ambiguous(describe_detail(action));
     const bool of_table = !action.on.name.empty() || action.object.kind == ObjectKind::kTable;
     if (action.kind == ActionKind::kOpaque && (use == Use::kInUse || !of_table)) {
-      if (story_.given_back_by(action) != nullptr) return neutral("turns triggers off only for itself");
-      return ambiguous(action.note);
+      if (lookahead_.restored_by(action) != nullptr) return neutral("disables triggers only within its transaction");
+      return ambiguous(describe_detail(action));
     }
     if (action.kind == ActionKind::kCreate && action.temporary) {
       return neutral("creates a temporary " + std::string(to_string(action.object.kind)));
     }
-    if (use != Use::kTemporary && story_.is_made_anew(action)) {
+    if (use != Use::kTemporary && lookahead_.is_recreated(action)) {
       const bool ends = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
-      if (ends && use == Use::kInUse) return judge_replaced(action);
+      if (ends && use == Use::kInUse) return classify_replaced(action);
       const bool unique = creates(action) && action.object.kind == ObjectKind::kIndex &&
                           action.constraint != ConstraintKind::kNone && use == Use::kInUse;
-      if (unique && !old_code_keeps(action, action.on)) return judge_new_index(action);  // keeps more out than before
-      if (creates(action) || use != Use::kInUse) return neutral("belongs with what is dropped and created anew");
+      if (unique && !old_code_keeps(action, action.on)) return classify_new_index(action);  // stricter than before
+      if (creates(action) || use != Use::kInUse) return neutral("is part of recreating an object");
     }
     if ((creates(action) || use != Use::kInUse) &&
-        (story_.takes_place_of_dropped(action.object) || story_.takes_place_of_dropped(action.on))) {
-      return neutral("belongs with dropping what it is made of");
+        (lookahead_.takes_place_of_dropped(action.object) || lookahead_.takes_place_of_dropped(action.on))) {
+      return neutral("is part of replacing a dropped table");
     }
-    // Nobody uses yet what this migration itself creates.
-    if (use == Use::kTemporary) return neutral("concerns what is gone afterwards");
+    // No code uses the objects that this migration creates.
+    if (use == Use::kTemporary) return neutral("affects only objects that do not outlive the migration");
     if (use != Use::kInUse) {
       const bool itself = !action.object.name.empty() && schema_.use_of(action) != Use::kInUse;
       return pre("concerns " + describe(itself ? action.object : action.on) + ", which is new here");
     }
-    return judge_in_use(action);
+    return classify_in_use(action);
   }
 
-  // What is in use goes, and the migration makes another one of its name.
-  Judgement judge_replaced(const Action& gone) {
+  // The migration removes an object in use and creates another with the same name.
+  Classification classify_replaced(const Action& gone) {
     if (drops_nothing(gone)) {
-      Judgement its = judge_in_use(story_.made_anew_by(gone)->actions.front());
+      Classification its = classify_in_use(lookahead_.recreated_by(gone)->actions.front());
       if (its.verdict != Verdict::kNeutral) its.why += ", which no migration before it has made";
       return its;
     }
     if (const std::string lost = lost_with(gone.object); !lost.empty()) {
-      return ambiguous("makes " + describe(gone.object) + " anew without " + lost +
-                       ", which old code may need; make that anew, too");
+      return ambiguous("recreates " + describe(gone.object) + " without " + lost +
+                       ", which old code may need; recreate that too");
     }
-    return is_as_good(gone) ? neutral("makes it anew") : judge_made_anew(gone);
+    return is_as_good(gone) ? neutral("recreates it") : classify_recreated(gone);
   }
 
-  // DROP ... IF EXISTS so that the file can run twice: no migration has made the thing, and one has made what it stands
-  // on. Not so with tables: they hold rows, whoever made them.
+  // A DROP ... IF EXISTS that only makes the file rerunnable: no migration created the object, but one created what it
+  // depends on. Tables are excluded, because they hold rows regardless of who created them.
   [[nodiscard]] bool drops_nothing(const Action& gone) const {
     static constexpr std::array kKinds = {ObjectKind::kView, ObjectKind::kMaterializedView, ObjectKind::kIndex,
                                           ObjectKind::kPolicy};
     if (!gone.if_exists || std::ranges::find(kKinds, gone.object.kind) == kKinds.end()) return false;
-    const Meaning* again = story_.made_anew_by(gone);
+    const Meaning* again = lookahead_.recreated_by(gone);
     if (again == nullptr || again->actions.size() != 1 || schema_.may_exist(gone)) return false;
     if (schema_.use_of(gone.on) == Use::kPerhapsNew) return true;  // a policy comes with its table
     return std::ranges::any_of(again->names, [&](const ObjectName& name) { return schema_.is_own(name); });
   }
 
-  // What earlier migrations gave a view, and this one does not give the new one; empty: nothing.
+  // What earlier migrations added to a view and this one does not restore; empty if nothing.
   [[nodiscard]] std::string lost_with(const ObjectName& view) const {
     if (view.kind != ObjectKind::kView && view.kind != ObjectKind::kMaterializedView) return {};
-    if (schema_.is_granted(view) && !story_.grants(view)) return "its GRANT";
-    return schema_.is_keyed(view) && !story_.keys(view) ? "its unique index" : "";
+    if (schema_.is_granted(view) && !lookahead_.grants(view)) return "its GRANT";
+    return schema_.is_keyed(view) && !lookahead_.keys(view) ? "its unique index" : "";
   }
 
-  // The old one's columns, or values, are all in the new one.
+  // Whether the new object has all columns or values of the old one.
   [[nodiscard]] bool is_as_good(const Action& gone) const {
-    const Action* again = story_.given_back_by(gone);
+    const Action* again = lookahead_.restored_by(gone);
     if (again == nullptr) return false;
     const auto* const old = schema_.parts_of(gone.object);
     const auto* const fresh = again->kind == ActionKind::kRename ? schema_.parts_of(again->object) : &again->columns;
@@ -286,23 +288,23 @@ class Judge {
 
   // The transaction that drops the constraint adds the same one.
   [[nodiscard]] bool is_added_again(const Action& dropped) const {
-    const Action* again = story_.given_back_by(dropped);
+    const Action* again = lookahead_.restored_by(dropped);
     const KnownConstraint* known = again != nullptr ? schema_.constraint(dropped.object, dropped.part) : nullptr;
     return known != nullptr && again->constraint == known->kind && again->columns == known->columns &&
            same_object(again->other, known->other) && again->check == known->check;
   }
 
   // NOLINTNEXTLINE(readability-function-size): one case for each kind of action
-  Judgement judge_in_use(const Action& action) {
+  Classification classify_in_use(const Action& action) {
     const ObjectName& object = action.object;
     switch (action.kind) {
       case ActionKind::kCreate:
         if (action.if_exists && schema_.exists(object))
-          return neutral("creates nothing: " + describe(object) + " is there");
-        if (object.kind == ObjectKind::kPolicy && story_.secures(action.on)) {
-          return neutral("belongs with turning row level security on");
+          return neutral("creates nothing: " + describe(object) + " already exists");
+        if (object.kind == ObjectKind::kPolicy && lookahead_.secures(action.on)) {
+          return neutral("is part of enabling row-level security");
         }
-        if (action.constraint != ConstraintKind::kNone) return judge_new_index(action);
+        if (action.constraint != ConstraintKind::kNone) return classify_new_index(action);
         return pre("creates " + describe(object));
       case ActionKind::kReplace:
         if (action.constraint != ConstraintKind::kNone) {
@@ -310,71 +312,73 @@ class Judge {
         }
         return pre("creates or replaces " + describe(object));
       case ActionKind::kDrop:
-        if (story_.is_replaced(action)) return pre("replaces " + describe(object));
-        // Its name that old code knows was taken away before.
-        if (schema_.is_renamed(object)) return neutral("drops what has been renamed");
-        return post("drops " + (action.note.empty() ? describe(object) : action.note + " " + object.name));
+        if (lookahead_.is_replaced(action)) return pre("replaces " + describe(object));
+        // The name that old code uses was removed by the earlier rename.
+        if (schema_.is_renamed(object)) return neutral("drops a renamed object");
+        return post("drops " + (action.detail == ActionDetail::kNone ? describe(object)
+                                                                     : describe_detail(action) + " " + object.name));
       case ActionKind::kRename:
-        if (action.note == "column" && is_new_column(action))
+        if (action.detail == ActionDetail::kColumn && is_new_column(action))
           return pre("renames " + part_of(action, "column") + ", which is new here");
-        if (action.note == "column") renamed_.insert(key_of(object) + action.new_name);
-        return post("renames " + (action.part.empty() ? describe(object) : part_of(action, action.note)) + " to " +
-                    action.new_name);
+        if (action.detail == ActionDetail::kColumn) renamed_.insert(key_of(object) + action.new_name);
+        return post("renames " + (action.part.empty() ? describe(object) : part_of(action, describe_detail(action))) +
+                    " to " + action.new_name);
       case ActionKind::kSetSchema:
         return post("moves " + describe(object) + " to schema " + action.new_name);
       case ActionKind::kAddColumn:
         if (action.if_exists && schema_.column(object, action.part) != nullptr) {
-          return neutral("adds nothing: " + part_of(action, "column") + " is there");
+          return neutral("adds nothing: " + part_of(action, "column") + " already exists");
         }
-        return judge_added_column(action);
+        return classify_added_column(action);
       case ActionKind::kDropColumn:
         if (is_new_column(action)) return neutral("drops " + part_of(action, "column") + ", which is new here");
         return post("drops " + part_of(action, "column"));
       case ActionKind::kAlterColumnType:
-        return judge_type_change(action);
+        return classify_type_change(action);
       case ActionKind::kSetNotNull:
-        return judge_not_null(action);
+        return classify_not_null(action);
       case ActionKind::kDropNotNull:
         return pre("drops NOT NULL from " + part_of(action, "column"));
       case ActionKind::kSetDefault:
-        if (action.note == kSetsExpression) return pre("computes " + part_of(action, "column") + " in another way");
+        if (action.detail == ActionDetail::kSetExpression)
+          return pre("computes " + part_of(action, "column") + " in another way");
         if (left_null_.contains(key_of(object) + action.part) ||
             (action.default_kind == DefaultKind::kConstant && unique_.contains(key_of(object) + action.part))) {
           return ambiguous("gives " + part_of(action, "column") +
-                           " a default, and old code keeps its new constraint only while it is NULL");
+                           " a default, but old code satisfies its new constraint only while the column is NULL");
         }
         return pre("sets a default of " + part_of(action, "column"));
       case ActionKind::kDropDefault:
-        return judge_dropped_default(action);
+        return classify_dropped_default(action);
       case ActionKind::kAddConstraint:
-        return judge_new_constraint(action);
+        return classify_new_constraint(action);
       case ActionKind::kValidateConstraint:
         if (kept_.contains(key_of(object) + action.part)) return pre("validates " + part_of(action, "constraint"));
-        // With the constraint itself: it can only follow it.
+        // Validation has the stage of the constraint, which it must follow.
         return constrains("validates " + part_of(action, "constraint"));
       case ActionKind::kDropConstraint:
-        return judge_dropped_constraint(action);
+        return classify_dropped_constraint(action);
       case ActionKind::kAddEnumValue:
         return pre("adds value " + action.part + " to " + describe(object));
       case ActionKind::kAttachPartition:
-        if (action.note == "INHERIT") {
+        if (action.detail == ActionDetail::kInherit) {
           return pre("makes " + describe(object) + " inherit from " + describe(action.other));
         }
         return pre("attaches a partition to " + describe(object));
       case ActionKind::kDetachPartition:
-        if (action.note == "NO INHERIT") {
-          return post("takes " + describe(object) + " out of what " + describe(action.other) + " holds");
+        if (action.detail == ActionDetail::kNoInherit) {
+          return post("stops " + describe(object) + " from inheriting from " + describe(action.other));
         }
         return post("detaches a partition from " + describe(object));
       case ActionKind::kGrant:
-        return judge_grant(action);
+        return classify_grant(action);
       case ActionKind::kRestrict:
-        return judge_restriction(action);
+        return classify_restriction(action);
       case ActionKind::kInsert:
-        if (action.note == kSpellsRows && is_list_of_values(object)) {
+        if (action.detail == ActionDetail::kInsertsValues && is_list_of_values(object)) {
           return pre("adds rows to " + describe(object) + ", as earlier migrations did");
         }
-        return ambiguous("inserts rows into " + describe(object) + ", and which code needs them cannot be told");
+        return ambiguous("inserts rows into " + describe(object) + ", which old or new code may depend on");
       case ActionKind::kUpdate:
         if (!action.columns.empty() && std::ranges::all_of(action.columns, [&](const std::string& column) {
               return schema_.use_of_column(object, column) == Use::kNew &&
@@ -383,18 +387,17 @@ class Judge {
           filled_.insert(key_of(object));
           return pre("fills columns of " + describe(object) + " that are new here");
         }
-        return ambiguous("updates rows of " + describe(object) +
-                         ", a backfill, and which code needs it cannot be told");
+        return ambiguous("updates rows of " + describe(object) + " (a backfill), which old or new code may depend on");
       case ActionKind::kDelete:
-        return ambiguous("deletes rows of " + describe(object) + ", and which code needs them cannot be told");
+        return ambiguous("deletes rows of " + describe(object) + ", which old or new code may depend on");
       case ActionKind::kTruncate:
-        return ambiguous("empties " + describe(object) + ", and which code needs its rows cannot be told");
+        return ambiguous("empties " + describe(object) + ", whose rows old or new code may depend on");
       default:
         return nothing_noticed();
     }
   }
 
-  [[nodiscard]] Judgement constrains(const std::string& why) const {
+  [[nodiscard]] Classification constrains(const std::string& why) const {
     return new_constraint_ == Stage::kPreDeploy ? pre(why) : post(why);
   }
 
@@ -402,7 +405,7 @@ class Judge {
     return schema_.use_of_column(action.object, action.part) == Use::kNew;
   }
 
-  // Roles, countries, categories: a row more is to old code what a value more of an enum is.
+  // For a lookup table (roles, countries, categories), a new row affects old code like a new enum value.
   [[nodiscard]] bool is_list_of_values(const ObjectName& name) const {
     const KnownTable* table = schema_.table(name);
     return table != nullptr && table->seeded_in != 0 && !schema_.is_this_migration(table->seeded_in);
@@ -410,13 +413,14 @@ class Judge {
 
   // --- columns
 
-  // To a type that holds every value of the old one, or to one that holds fewer.
-  [[nodiscard]] Judgement judge_type_change(const Action& action) const {
+  // Widening a type is pre-deploy, and narrowing it is post-deploy.
+  [[nodiscard]] Classification classify_type_change(const Action& action) const {
     static constexpr std::array kWide = {"text", "varchar", "numeric", "bytea", "int8"};
     const std::string what = "changes the type of " + part_of(action, "column") + " to " + action.type;
     if (is_new_column(action)) return pre(what + ", and the column is new here");
-    if (action.converts) return ambiguous(what + " with USING, and what that does to the values cannot be told");
-    const KnownColumn* known = action.note == kRebuild ? nullptr : schema_.column(action.object, action.part);
+    if (action.converts) return ambiguous(what + " with USING, whose effect on the values is unknown");
+    const KnownColumn* known =
+        action.detail == ActionDetail::kRebuild ? nullptr : schema_.column(action.object, action.part);
     if (known != nullptr && !known->type.empty()) {
       const TypeChange change = type_change(schema_, known->type, action.type);
       const auto* const old_values = schema_.parts_of(type_named(known->type));
@@ -429,30 +433,30 @@ class Judge {
       }
       if (std::ranges::find(kWide, action.type) != kWide.end()) {
         return ambiguous(what + " from " + known->type +
-                         ", and whether old code can read and compare it cannot be told");
+                         ", and it is not known whether old code can read and compare it");
       }
     }
     if (std::ranges::find(kWide, action.type) != kWide.end()) return pre(what + ", which widens it");
     if (action.type == "int2" || action.type == "bool") return post(what + ", which narrows it");
-    return ambiguous(what + ", and whether that holds every value that old code writes cannot be told from the text");
+    return ambiguous(what + ", and it is not known whether that holds every value that old code writes");
   }
 
-  [[nodiscard]] Judgement judge_not_null(const Action& action) const {
+  [[nodiscard]] Classification classify_not_null(const Action& action) const {
     const std::string what = "sets NOT NULL on " + part_of(action, "column");
     const KnownColumn* known = schema_.column(action.object, action.part);
     if (known == nullptr) return post(what);
     if (is_new_column(action)) {
-      const bool filled = known->has_default || story_.given_back_by(action) != nullptr;
+      const bool filled = known->has_default || lookahead_.restored_by(action) != nullptr;
       return filled ? pre(what + ", which is new here and has a default") : post(what);
     }
     const bool was_so =
         known->not_null || (known->nullable_since != 0 && schema_.is_this_migration(known->nullable_since));
-    return was_so ? neutral(what + ", which was so already") : post(what);
+    return was_so ? neutral(what + ", which was already NOT NULL") : post(what);
   }
 
-  [[nodiscard]] Judgement judge_dropped_default(const Action& action) const {
+  [[nodiscard]] Classification classify_dropped_default(const Action& action) const {
     const std::string what = "drops the default of " + part_of(action, "column");
-    if (story_.given_back_by(action) != nullptr) return neutral(what + ", and sets another one");
+    if (lookahead_.restored_by(action) != nullptr) return neutral(what + ", and sets another one");
     const KnownColumn* known = schema_.column(action.object, action.part);
     if (known != nullptr && known->default_since != 0 && schema_.is_this_migration(known->default_since)) {
       return neutral(what + ", which old code never had");
@@ -466,7 +470,8 @@ class Judge {
 
   // --- constraints
 
-  // What old code writes, which does not know the new columns, keeps it; or old code lived with one that is no laxer.
+  // Whether old code satisfies the constraint: because it omits the new columns, or already obeyed one at least as
+  // strict.
   [[nodiscard]] bool old_code_keeps(const Action& constraint, const ObjectName& table) const {
     Action its = constraint;
     its.object = table;
@@ -478,7 +483,7 @@ class Judge {
     }
     const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
     if (holds_for_old_code(its, is_null)) return true;
-    // The rows that are there have in the new columns what old code will leave there, and the server checks them.
+    // Existing rows have the same values in the new columns as old code's rows will, and the server checks them.
     const auto has_default = [&](const std::string& column) {
       return schema_.use_of_column(table, column) == Use::kNew && schema_.column(table, column)->constant_default;
     };
@@ -494,7 +499,7 @@ class Judge {
           return old->columns == its.columns && same_object(old->other, its.other);
         case ConstraintKind::kUnique:
           return !old->columns.empty() && old->null_passes <= its.null_passes && holds_all(its.columns, old->columns) &&
-                 (old->check.empty() || implies(its.check, old->check));  // of a unique index: for which rows
+                 (old->check.empty() || implies(its.check, old->check));  // the predicate of a partial index
         default:
           return false;
       }
@@ -506,45 +511,45 @@ class Judge {
                                [&](const std::string& column) { return renamed_.contains(key_of(table) + column); });
   }
 
-  Judgement judge_new_constraint(const Action& action) {
+  Classification classify_new_constraint(const Action& action) {
     const std::string what = "adds a " + std::string(word(action.constraint)) + " to ";
     if (names_renamed(action, action.object)) return post(what + "a column that is renamed here");
     if (old_code_keeps(action, action.object)) {
       kept_.insert(key_of(action.object) + (action.part.empty() ? servers_name(action) : action.part));
-      return pre(what + describe(action.object) + ", which all that old code writes keeps");
+      return pre(what + describe(action.object) + ", which old code cannot violate");
     }
-    // In place of another one: new code may need that it lets more in, and old code that it does not let less in.
+    // When it replaces another CHECK, new code may need it to be looser, and old code needs it to be no stricter.
     if (action.constraint == ConstraintKind::kCheck) {
       for (const KnownConstraint* old : schema_.lived_with(action)) {
         const bool in_its_place =
             old->name == action.part || (old->kind == ConstraintKind::kCheck && old->columns == action.columns);
         const KnownColumn* proved = schema_.column(action.object, old->only_not_null);
-        if (proved != nullptr && proved->not_null) continue;  // it has served
+        if (proved != nullptr && proved->not_null) continue;  // a helper for SET NOT NULL
         if (!in_its_place || schema_.constraint(action.object, old->name) != nullptr) continue;
         if (old->kind == ConstraintKind::kCheck && implies(action.check, old->check)) break;  // stricter
         return ambiguous("replaces constraint " + old->name + " of " + describe(action.object) +
-                         ", and whether the new one lets in all that the old one did cannot be told; where it does, "
-                         "it is pre_deploy");
+                         ", and it is not known whether the new one accepts everything that the old one did; if it "
+                         "does, the stage is pre_deploy");
       }
     }
     return constrains(what + describe(action.object) + ", which is in use");
   }
 
-  [[nodiscard]] Judgement judge_new_index(const Action& action) const {
+  [[nodiscard]] Classification classify_new_index(const Action& action) const {
     const std::string what = "creates " + describe(action.object);
     if (schema_.kind_of(action.on) == ObjectKind::kMaterializedView) {
       return pre(what + " on " + describe({ObjectKind::kMaterializedView, action.on.schema, action.on.name}) +
                  ", into which no code writes");
     }
     if (names_renamed(action, action.on)) return post(what + " on a column that is renamed here");
-    if (old_code_keeps(action, action.on)) return pre(what + ", which all that old code writes keeps");
+    if (old_code_keeps(action, action.on)) return pre(what + ", which old code cannot violate");
     return constrains(what + ", a new " + std::string(word(action.constraint)) + " on " + describe(action.on) +
                       ", which is in use");
   }
 
-  [[nodiscard]] Judgement judge_dropped_constraint(const Action& action) const {
+  [[nodiscard]] Classification classify_dropped_constraint(const Action& action) const {
     const std::string what = "drops " + part_of(action, "constraint");
-    const Action* again = story_.given_back_by(action);
+    const Action* again = lookahead_.restored_by(action);
     const KnownConstraint* known = schema_.constraint(action.object, action.part);
     if (known == nullptr) {
       const auto is_new = [&](const std::string& column) {
@@ -552,7 +557,7 @@ class Judge {
       };
       if (action.if_exists && again != nullptr && !again->columns.empty() &&
           std::ranges::all_of(again->columns, is_new)) {
-        return neutral(what + ", if it is there, and adds it to columns that are new here");
+        return neutral(what + ", if it exists, and adds it to new columns");
       }
       return again != nullptr && again->constraint == ConstraintKind::kCheck ? neutral(what + ", and adds another one")
                                                                              : post(what);
@@ -560,66 +565,67 @@ class Judge {
     if (schema_.is_this_migration(known->since)) return neutral(what + ", which is new here");
     const bool loosens =
         known->kind == ConstraintKind::kCheck || (known->kind == ConstraintKind::kForeignKey && !known->cascade);
-    if (loosens) return neutral(what + ", which lets more in");
+    if (loosens) return neutral(what + ", which only allows more values");
     const bool same = again != nullptr && again->constraint == known->kind && again->columns == known->columns &&
                       again->cascade == known->cascade;
     return same ? neutral(what + ", and adds it again") : post(what);
   }
 
-  // --- rights
+  // --- privileges
 
-  Judgement judge_grant(const Action& action) {
-    const Action* again = story_.given_back_by(action);
-    if (again == nullptr) return pre("grants rights");
+  Classification classify_grant(const Action& action) {
+    const Action* again = lookahead_.restored_by(action);
+    if (again == nullptr) return pre("grants privileges");
     const KnownTable* table = schema_.table(action.object);
     if (table != nullptr && !(action.new_name == "ENABLE" ? table->row_security : table->forces_row_security)) {
       secures_first_.insert(again);
-      return neutral("turns row level security off, which is off already");
+      return neutral("disables row-level security, which is already disabled");
     }
-    return neutral("turns row level security off only for itself");
+    return neutral("disables row-level security only within its transaction");
   }
 
-  // What a migration creates or replaces must not be open to those from whom it takes the rights to it, not for the
-  // time of a deployment.
-  [[nodiscard]] Judgement judge_restriction(const Action& action) const {
-    if (secures_first_.contains(&action)) return post(action.note);
-    if (story_.given_back_by(action) != nullptr) return neutral("turns row level security off only for itself");
+  // A restriction on an object that the migration creates or replaces must not be deferred, or the object would be
+  // exposed during the deployment.
+  [[nodiscard]] Classification classify_restriction(const Action& action) const {
+    if (secures_first_.contains(&action)) return post(describe_detail(action));
+    if (lookahead_.restored_by(action) != nullptr)
+      return neutral("disables row-level security only within its transaction");
     if (const ObjectName all{ObjectKind::kSchema, "", action.on.schema};
         action.on.name.empty() && schema_.use_of(all) == Use::kNew) {
       return pre("concerns " + describe(all) + ", which is new here");
     }
     if (schema_.is_replaced(action.on)) {
-      if (schema_.is_revoked(action)) return pre("revokes rights that are gone already");
-      return ambiguous(action.note + " to " + describe(action.on) +
-                       ", which it replaces: before the deployment old code may still need them, after it everybody "
-                       "who had them could meanwhile use the new one");
+      if (schema_.is_revoked(action)) return pre("revokes privileges that are already revoked");
+      return ambiguous(describe_detail(action) + " on " + describe(action.on) +
+                       ", which it replaces: before the deployment old code may still need them, and after it the "
+                       "roles that have them could use the new version in the meantime");
     }
-    return post(action.note);
+    return post(describe_detail(action));
   }
 
-  Story story_;
+  Lookahead lookahead_;
   Stage new_constraint_;
   Schema& schema_;
   const Witness& witness_;
   std::size_t statement_ = 0;
-  std::set<const Action*> secures_first_;  // ENABLE behind a DISABLE that did nothing
+  std::set<const Action*> secures_first_;  // ENABLE after a DISABLE that had no effect
   std::set<std::string> filled_;           // tables whose new columns an UPDATE has filled
-  std::set<std::string> unique_;     // new columns, by table and name, that are so since old code leaves them NULL
-  std::set<std::string> left_null_;  // and those whose NULL spares old code a constraint
-  std::set<std::string> renamed_;    // columns, by table and new name
-  std::set<std::string> kept_;       // constraints that old code keeps, by table and name
+  std::set<std::string> unique_;           // new columns, by table and name, that are unique only while NULL
+  std::set<std::string> left_null_;        // new columns that satisfy a constraint only while NULL
+  std::set<std::string> renamed_;          // columns, by table and new name
+  std::set<std::string> kept_;             // constraints that old code satisfies, by table and name
 };
 
 }  // namespace
 
-std::vector<JudgedStatement> judge(const std::vector<Meaning>& migration, bool no_transaction, Stage new_constraint,
-                                   Schema& schema, const Witness& witness) {
+std::vector<ClassifiedStatement> classify(const std::vector<Meaning>& migration, bool no_transaction,
+                                          Stage new_constraint, Schema& schema, const Witness& witness) {
   schema.begin_migration();
-  Judge judge(migration, no_transaction, new_constraint, schema, witness);
-  std::vector<JudgedStatement> judged;
-  judged.reserve(migration.size());
-  for (const Meaning& meaning : migration) judged.push_back(judge.next(meaning));
-  return judged;
+  Classifier classifier(migration, no_transaction, new_constraint, schema, witness);
+  std::vector<ClassifiedStatement> classified;
+  classified.reserve(migration.size());
+  for (const Meaning& meaning : migration) classified.push_back(classifier.next(meaning));
+  return classified;
 }
 
 }  // namespace syzygy

@@ -1,4 +1,4 @@
-#include "migration/plan/beginning.h"
+#include "migration/plan/first_deployment.h"
 
 #include <algorithm>
 #include <cctype>
@@ -14,7 +14,7 @@ std::string lower(std::string_view text) {
   return out;
 }
 
-// Only what it reads, or what ends with the session.
+// False for reads, and for effects that end with the session.
 bool changes(ActionKind kind) {
   switch (kind) {
     case ActionKind::kSelect:
@@ -31,7 +31,7 @@ bool changes(ActionKind kind) {
   }
 }
 
-// Those that have a name of their own in a schema; a trigger or policy is its table's.
+// Objects with their own name in a schema. A trigger or policy belongs to its table.
 bool stands_by_itself(ObjectKind kind) {
   switch (kind) {
     case ObjectKind::kTrigger:
@@ -49,14 +49,14 @@ bool stands_by_itself(ObjectKind kind) {
 
 }  // namespace
 
-StandingThings::StandingThings(const std::vector<Standing>& things) {
+ExistingObjects::ExistingObjects(const std::vector<Standing>& things) {
   for (const Standing& thing : things) {
     by_name_[lower(thing.name)].push_back(thing);
     schemas_.insert(lower(thing.schema));
   }
 }
 
-bool StandingThings::stands(const ObjectName& object, bool any_schema) const {
+bool ExistingObjects::stands(const ObjectName& object, bool any_schema) const {
   if (object.name.empty() || !stands_by_itself(object.kind)) return false;
   const auto found = by_name_.find(lower(object.name));
   return found != by_name_.end() && std::ranges::any_of(found->second, [&](const Standing& thing) {
@@ -64,7 +64,7 @@ bool StandingThings::stands(const ObjectName& object, bool any_schema) const {
          });
 }
 
-bool StandingThings::changed_by(const Action& action, std::string_view statement, bool any_schema) const {
+bool ExistingObjects::changed_by(const Action& action, std::string_view statement, bool any_schema) const {
   if (action.temporary || !changes(action.kind)) return false;
   if (action.kind == ActionKind::kOpaque || action.kind == ActionKind::kUnknown) return named_in(statement);
   if (action.object.kind == ObjectKind::kSchema) {
@@ -73,8 +73,8 @@ bool StandingThings::changed_by(const Action& action, std::string_view statement
   return stands(action.object, any_schema) || stands(action.on, any_schema);
 }
 
-// Any word of it, also within strings and bodies.
-bool StandingThings::named_in(std::string_view text) const {
+// Checks every word, including those in strings and bodies.
+bool ExistingObjects::named_in(std::string_view text) const {
   const auto in_word = [](char c) {
     const auto byte = static_cast<unsigned char>(c);
     return std::isalnum(byte) != 0 || byte == '_' || byte == '$' || byte >= 0x80;
@@ -88,7 +88,7 @@ bool StandingThings::named_in(std::string_view text) const {
   return false;
 }
 
-bool StandingThings::changed_by(const std::vector<Statement>& statements, const std::vector<Meaning>& meanings) const {
+bool ExistingObjects::changed_by(const std::vector<Statement>& statements, const std::vector<Meaning>& meanings) const {
   if (by_name_.empty()) return false;
   const bool any_schema = std::ranges::any_of(
       statements, [](const Statement& statement) { return lower(statement.text).contains("search_path"); });

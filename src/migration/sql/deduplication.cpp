@@ -1,4 +1,4 @@
-#include "migration/sql/like_statements.h"
+#include "migration/sql/deduplication.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -8,10 +8,10 @@
 namespace syzygy {
 namespace {
 
-constexpr std::size_t kShapedBytesMax = 16 << 10;  // beyond, a statement may be too large to judge, and is rare
+constexpr std::size_t kShapedBytesMax = 16 << 10;  // larger statements are rare, and may be too large to analyse
 constexpr std::size_t kShapesMax = 1'000;
 
-// 12, 1.5; no junk behind it that a server refuses.
+// 12 or 1.5, without trailing junk that the server would reject.
 bool is_plain_number(const Lexeme& token) {
   return token.kind == LexemeKind::kNumber && std::ranges::count(token.text, '.') <= 1 &&
          token.text.find_first_not_of("0123456789.") == std::string_view::npos;
@@ -22,7 +22,7 @@ bool is_plain_string(Dialect dialect, const Lexeme& token) {
   return token.text.front() == '\'' || (dialect == Dialect::kSqlite && token.text.front() != '$');
 }
 
-// Behind VALUES: rows of plain values and nothing else, as the grammar has them.
+// Whether only well-formed rows of plain literals follow VALUES.
 bool holds_plain_rows(Dialect dialect, Lexer& lexer) {
   enum class Wants : std::uint8_t { kRow, kValue, kNumber, kEndOfValue, kEndOfRow } wants = Wants::kRow;
   while (const auto token = lexer.next_visible()) {
@@ -68,7 +68,7 @@ std::string shape_of(Dialect dialect, std::string_view statement) {
     } else if (!inserts && after_symbol && is_plain_number(*token)) {
       shape += '0';
     } else if (!inserts && after_symbol && is_plain_string(dialect, *token)) {
-      shape += '\'';  // behind a word its value may be a name: regclass 'users'
+      shape += '\'';  // after a word it may be a name: regclass 'users'
     } else {
       return {};
     }
@@ -81,14 +81,14 @@ std::string shape_of(Dialect dialect, std::string_view statement) {
 ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, const std::function<bool()>& stop) {
   ReadStatements read;
   read.which_.reserve(script.size());
-  // By shape: the last one that was told, and how many were.
+  // By shape: the last statement that was kept, and how many were.
   std::unordered_map<std::string, std::pair<std::uint32_t, std::size_t>> told;
-  bool adds_values = false;  // to an enum, which must not be used in the same transaction: each text is looked at
+  bool adds_values = false;  // new enum values must not be used in this transaction, so every statement is kept
   for (Statement& statement : script) {
     if (stop()) break;
     const std::string shape = adds_values ? std::string() : shape_of(dialect, statement.text);
     const auto found = shape.empty() ? told.end() : told.find(shape);
-    if (found != told.end() && found->second.second == ReadStatements::kToldMax) {
+    if (found != told.end() && found->second.second == ReadStatements::kKeptMax) {
       read.which_.push_back(found->second.first);
       ++read.times[found->second.first];
       read.others_.push_back(std::move(statement));
@@ -100,7 +100,7 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
     read.which_.push_back(index);
     read.statements.push_back(std::move(statement));
     if (shape.empty()) {
-      told.clear();  // from here on the same words may mean something else
+      told.clear();  // the same text may mean something else from here on
       adds_values = adds_values || std::ranges::any_of(read.meanings.back().actions, [](const Action& action) {
                       return action.kind == ActionKind::kAddEnumValue;
                     });
@@ -119,7 +119,7 @@ std::pair<std::vector<Statement>, std::vector<Meaning>> ReadStatements::whole() 
   std::vector<Statement> script;
   std::vector<Meaning> known(which_.size());
   script.reserve(which_.size());
-  std::size_t next = 0;  // among those that are told
+  std::size_t next = 0;  // among the kept statements
   std::size_t other = 0;
   for (const std::uint32_t who : which_) {
     if (who == next) {

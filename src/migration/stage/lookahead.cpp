@@ -1,9 +1,8 @@
-#include "migration/stage/story.h"
+#include "migration/stage/lookahead.h"
 
 #include <algorithm>
 
 #include "migration/schema/names.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy {
 namespace {
@@ -15,11 +14,11 @@ std::string trigger_key(const Action& action) { return key_of(action.on) + '\n' 
 
 ObjectName renamed(const Action& action) { return {action.object.kind, action.object.schema, action.new_name}; }
 
-// What an action takes from an object, or gives to it; empty: nothing that another one could make good.
+// What an action removes from an object or restores to it. `what` is empty if no other action can undo it.
 struct Exchange {
   std::string what;
   bool gives = false;
-  bool both = false;  // what gives it back does nothing else
+  bool both = false;  // the restoring action has no other effect
 };
 
 Exchange exchange_of(const Action& action) {
@@ -28,7 +27,7 @@ Exchange exchange_of(const Action& action) {
     case ActionKind::kDropDefault:
       return {part('d', action.part), false, false};
     case ActionKind::kSetDefault:
-      return action.note == kSetsExpression ? Exchange{} : Exchange{part('d', action.part), true, false};
+      return action.detail == ActionDetail::kSetExpression ? Exchange{} : Exchange{part('d', action.part), true, false};
     case ActionKind::kDropConstraint:
       return {part('c', action.part), false, false};
     case ActionKind::kAddConstraint:
@@ -56,26 +55,27 @@ bool same_or_unsaid(const std::string& a, const std::string& b) { return a == b 
 
 }  // namespace
 
-Story::Story(const std::vector<Meaning>& migration, bool no_transaction) {
+Lookahead::Lookahead(const std::vector<Meaning>& migration, bool no_transaction) {
   const std::vector<Moment> moments = moments_of(migration, no_transaction);
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
-    if (action.kind == ActionKind::kRestrict && action.note == kSecuresRows) secured_.insert(key_of(action.object));
+    if (action.kind == ActionKind::kRestrict && action.detail == ActionDetail::kEnableRowSecurity)
+      secured_.insert(key_of(action.object));
     if (action.kind == ActionKind::kGrant) granted_.insert(key_of(action.on));
     if (makes(action) && action.constraint == ConstraintKind::kUnique) keyed_.insert(key_of(action.on));
   }
-  // Where nothing is dropped or renamed, nothing takes its place.
+  // If nothing is dropped or renamed, nothing can be recreated.
   const bool things_go = std::ranges::any_of(moments, [](const Moment& moment) {
     return moment.action->kind == ActionKind::kDrop || renames(*moment.action);
   });
-  find_given_back(moments, things_go);
+  find_restored(moments, things_go);
   if (!things_go) return;
-  find_anew(moments);
+  find_recreated(moments);
   find_passing(moments);
   find_heirs(migration);
 }
 
-std::vector<Story::Moment> Story::moments_of(const std::vector<Meaning>& migration, bool no_transaction) {
+std::vector<Lookahead::Moment> Lookahead::moments_of(const std::vector<Meaning>& migration, bool no_transaction) {
   std::vector<Moment> moments;
   std::size_t transaction = 0;
   bool begun = false;
@@ -92,15 +92,15 @@ std::vector<Story::Moment> Story::moments_of(const std::vector<Meaning>& migrati
   return moments;
 }
 
-Story::Anew Story::anew_of(const Action& action) {
+Lookahead::Recreation Lookahead::recreation_of(const Action& action) {
   return {action.on.name.empty() ? std::string() : key_of(action.on),
           action.object.kind == ObjectKind::kFunction ? action.type : std::string()};
 }
 
-void Story::find_anew(const std::vector<Moment>& moments) {
+void Lookahead::find_recreated(const std::vector<Moment>& moments) {
   std::set<std::string> dropped_triggers;
-  std::set<std::string> made;                     // so far
-  std::map<std::string, std::vector<Anew>> gone;  // what was there before this migration and has been dropped so far
+  std::set<std::string> made;                           // so far
+  std::map<std::string, std::vector<Recreation>> gone;  // preexisting objects dropped so far
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
     if (action.object.kind == ObjectKind::kTrigger && action.constraint == ConstraintKind::kNone) {
@@ -112,27 +112,27 @@ void Story::find_anew(const std::vector<Moment>& moments) {
     const bool goes = renames(action) || action.kind == ActionKind::kDrop;
     if (!goes && !makes(action)) continue;
     const std::string key = key_of(action.object);
-    const Anew its = anew_of(action);
+    const Recreation its = recreation_of(action);
     const auto was = gone.find(key);
     if (goes && !made.contains(key)) gone[key].push_back(its);
-    // A type that another one takes the name of, as Prisma changes an enum.
+    // A type is renamed to the name of a removed one, which is how Prisma changes an enum.
     if (renames(action) && action.object.kind == ObjectKind::kType && gone.contains(key_of(renamed(action)))) {
-      anew_[key_of(renamed(action))].push_back({});
+      recreated_[key_of(renamed(action))].push_back({});
     }
     if (!makes(action)) continue;
-    if (was != gone.end() && std::ranges::any_of(was->second, [&](const Anew& one) { return one.is(its); })) {
-      // Only triggers call it: it is replaced as they are.
-      if (action.note == kTriggerFunction) {
+    if (was != gone.end() && std::ranges::any_of(was->second, [&](const Recreation& one) { return one.is(its); })) {
+      // Only triggers call it, so it is replaced like a trigger.
+      if (action.detail == ActionDetail::kTriggerFunction) {
         replaced_.insert(key);
       } else {
-        anew_[key].push_back({its.on, its.type, moment.statement});
+        recreated_[key].push_back({its.on, its.type, moment.statement});
       }
     }
     made.insert(key);
   }
 }
 
-void Story::find_passing(const std::vector<Moment>& moments) {
+void Lookahead::find_passing(const std::vector<Moment>& moments) {
   struct Life {
     const Action* created = nullptr;
     bool dropped = false;
@@ -173,20 +173,20 @@ void Story::find_passing(const std::vector<Moment>& moments) {
     if (makes(action) && action.on.name.empty()) {
       alive.insert(key);
     } else if (!alive.contains(key)) {
-      passing_.erase(key);  // something else has that name at other times
+      passing_.erase(key);  // another object has that name at other times
     } else if (action.kind == ActionKind::kDrop && action.on.name.empty()) {
       alive.erase(key);
     }
   }
 }
 
-void Story::find_given_back(const std::vector<Moment>& moments, bool things_go) {
+void Lookahead::find_restored(const std::vector<Moment>& moments, bool things_go) {
   std::map<std::string, Moment> later;
   for (std::size_t i = moments.size(); i-- > 0;) {
     const Moment& moment = moments[i];
     const Action& action = *moment.action;
     if (!things_go && makes(action)) continue;
-    if (action.kind == ActionKind::kSetNotNull) {  // filled by a default that is still to come
+    if (action.kind == ActionKind::kSetNotNull) {  // filled by a later default
       const auto fills = later.find('d' + key_of(action.object) + '\n' + action.part);
       if (fills != later.end() && fills->second.transaction == moment.transaction) {
         back_.emplace(&action, fills->second.action);
@@ -210,10 +210,10 @@ void Story::find_given_back(const std::vector<Moment>& moments, bool things_go) 
   }
 }
 
-void Story::find_heirs(const std::vector<Meaning>& migration) {
-  std::set<std::string> dropped;  // below
+void Lookahead::find_heirs(const std::vector<Meaning>& migration) {
+  std::set<std::string> dropped;  // later in the migration
   std::set<std::string> filled;   // from one of these
-  std::set<std::string> moved;    // perhaps into its place
+  std::set<std::string> moved;    // renamed, possibly to its name
   for (std::size_t i = migration.size(); i-- > 0;) {
     for (const Action& action : migration[i].actions) {
       const ObjectName& object = action.object;
@@ -221,7 +221,8 @@ void Story::find_heirs(const std::vector<Meaning>& migration) {
       if (action.kind == ActionKind::kDrop && !passes(object)) dropped.insert(key_of(object));
       const bool takes = action.kind == ActionKind::kInsert
                              ? action.reads_rows
-                             : action.kind == ActionKind::kCreate && (action.note == "AS" || action.note == "LIKE");
+                             : action.kind == ActionKind::kCreate &&
+                                   (action.detail == ActionDetail::kAsQuery || action.detail == ActionDetail::kLike);
       const bool of_dropped =
           takes && !dropped.empty() && std::ranges::any_of(migration[i].names, [&](const ObjectName& name) {
             return !same_object(name, object) && dropped.contains(key_of(name));
@@ -236,51 +237,52 @@ void Story::find_heirs(const std::vector<Meaning>& migration) {
   }
 }
 
-bool Story::Anew::is(const Anew& other) const {
+bool Lookahead::Recreation::is(const Recreation& other) const {
   return same_or_unsaid(on, other.on) && same_or_unsaid(type, other.type);
 }
 
-bool Story::passes(const ObjectName& object) const {
+bool Lookahead::passes(const ObjectName& object) const {
   return !passing_.empty() && !object.name.empty() && passing_.contains(key_of(object));
 }
 
-bool Story::is_replaced(const Action& dropped) const {
+bool Lookahead::is_replaced(const Action& dropped) const {
   if (dropped.object.kind == ObjectKind::kFunction) return replaced_.contains(key_of(dropped.object));
   return dropped.object.kind == ObjectKind::kTrigger && replaced_.contains(trigger_key(dropped));
 }
 
-bool Story::is_made_anew(const Action& action) const {
-  if (anew_.empty()) return false;
-  const auto has = [&](const ObjectName& object, const Anew& its) {
-    const auto found = object.name.empty() ? anew_.end() : anew_.find(key_of(object));
-    return found != anew_.end() && std::ranges::any_of(found->second, [&](const Anew& one) { return one.is(its); });
+bool Lookahead::is_recreated(const Action& action) const {
+  if (recreated_.empty()) return false;
+  const auto has = [&](const ObjectName& object, const Recreation& its) {
+    const auto found = object.name.empty() ? recreated_.end() : recreated_.find(key_of(object));
+    return found != recreated_.end() &&
+           std::ranges::any_of(found->second, [&](const Recreation& one) { return one.is(its); });
   };
-  return has(action.object, anew_of(action)) || has(action.on, {});
+  return has(action.object, recreation_of(action)) || has(action.on, {});
 }
 
-const Meaning* Story::made_anew_by(const Action& dropped) const {
-  const auto all = anew_.find(key_of(dropped.object));
-  if (all == anew_.end()) return nullptr;
+const Meaning* Lookahead::recreated_by(const Action& dropped) const {
+  const auto all = recreated_.find(key_of(dropped.object));
+  if (all == recreated_.end()) return nullptr;
   const auto found =
-      std::ranges::find_if(all->second, [its = anew_of(dropped)](const Anew& one) { return one.is(its); });
+      std::ranges::find_if(all->second, [its = recreation_of(dropped)](const Recreation& one) { return one.is(its); });
   return found != all->second.end() ? found->by : nullptr;
 }
 
-const Action* Story::given_back_by(const Action& action) const {
+const Action* Lookahead::restored_by(const Action& action) const {
   const auto found = back_.find(&action);
   return found != back_.end() ? found->second : nullptr;
 }
 
-bool Story::takes_place_of_dropped(const ObjectName& object) const {
+bool Lookahead::takes_place_of_dropped(const ObjectName& object) const {
   return !heirs_.empty() && !object.name.empty() && heirs_.contains(key_of(object));
 }
 
-bool Story::grants(const ObjectName& relation) const {
+bool Lookahead::grants(const ObjectName& relation) const {
   return granted_.contains(key_of(relation)) || granted_.contains(key_of({relation.kind, relation.schema, ""}));
 }
 
-bool Story::keys(const ObjectName& relation) const { return keyed_.contains(key_of(relation)); }
+bool Lookahead::keys(const ObjectName& relation) const { return keyed_.contains(key_of(relation)); }
 
-bool Story::secures(const ObjectName& table) const { return secured_.contains(key_of(table)); }
+bool Lookahead::secures(const ObjectName& table) const { return secured_.contains(key_of(table)); }
 
 }  // namespace syzygy

@@ -1,0 +1,17 @@
+// privilege_changes.h - the access that an action opens or closes, as opaque keys that can only be compared.
+//
+// If one action opens a key that another closes, the second must not be deferred while the first runs: in between, a
+// role could do more than before or afterwards. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "migration/sql/meaning.h"
+
+namespace syzygy {
+
+std::vector<std::string> access_opened_by(const Action& action);
+std::vector<std::string> access_closed_by(const Action& action);
+
+}  // namespace syzygy

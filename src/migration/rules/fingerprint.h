@@ -1,0 +1,18 @@
+// fingerprint.h - keeps the fingerprints of findings stable when their messages are reworded.
+//
+// A fingerprint hashes the finding's message, and users store fingerprints in baselines and code scanning alerts. The
+// hashed wording is therefore a released format. To reword the message of a finding, or an error about an unreadable
+// file, add the new and the released phrase to a table in fingerprint.cpp. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "migration/rules/rule.h"
+
+namespace syzygy {
+
+// The message as it was first released. Use it only as the input of a hash.
+std::string released_wording(const Rule& rule, std::string_view message);
+
+}  // namespace syzygy

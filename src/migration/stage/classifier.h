@@ -1,0 +1,56 @@
+// classifier.h - classifies each statement of a migration as pre-deploy, post-deploy, neutral or ambiguous.
+//
+// Pre-deploy statements must be compatible with old code, and new code must work until the post-deploy ones have run.
+// The class depends on the statement's effects (sql/meaning.h), the schema left by earlier migrations
+// (schema/schema.h), and what the rest of the migration restores (lookahead.h). Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/plan.h"
+#include "migration/schema/schema.h"
+#include "migration/sql/meaning.h"
+
+namespace syzygy {
+
+enum class Verdict : std::uint8_t {
+  kPreDeploy,
+  kPostDeploy,
+  kAmbiguous,  // needs an explicit stage
+  kNeutral,    // takes the stage of the other statements: SET, COMMENT, SELECT
+};
+
+struct Classification {
+  Verdict verdict = Verdict::kAmbiguous;
+  std::string why;  // "drops column email of table users". Django's linter hashes pre- and post-deploy reasons.
+
+  friend bool operator==(const Classification&, const Classification&) = default;
+};
+
+struct ClassifiedAction {
+  Classification classification;
+  Use use = Use::kInUse;   // of the action's object
+  bool recreated = false;  // the migration drops and recreates the object
+  bool restored = false;   // a constraint that is dropped and re-added unchanged
+};
+
+struct ClassifiedStatement {
+  Classification whole;
+  std::vector<ClassifiedAction> actions;  // parallel to Meaning::actions
+};
+
+// Called for each action after it is classified and before it is applied to the schema. `outer` is the statement's own
+// action: the same one, or the call of the routine whose body contains it.
+using Witness = std::function<void(const Action& action, const Action& outer, std::size_t statement,
+                                   const ClassifiedAction& classified)>;
+
+// Returns one result per statement, and applies the migration to `schema`. `new_constraint` is the stage of a new
+// constraint on a table in use. REQUIRES: names are qualified (qualify()).
+std::vector<ClassifiedStatement> classify(const std::vector<Meaning>& migration, bool no_transaction,
+                                          Stage new_constraint, Schema& schema, const Witness& witness = {});
+
+}  // namespace syzygy
