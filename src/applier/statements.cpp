@@ -7,7 +7,6 @@
 #include "applier/repeat.h"
 #include "db/quote.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/readers.h"
 
 namespace syzygy::migration {
 namespace {
@@ -19,7 +18,7 @@ std::span<const Action> actions_of(const PlannedStep& step, std::size_t index) {
 
 bool sets(const PlannedStep& step, std::size_t index, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(actions_of(step, index), [&](const Action& action) {
-    return action.kind == ActionKind::kSession && std::ranges::find(names, action.note) != names.end();
+    return action.kind == ActionKind::kSession && std::ranges::find(names, action.setting) != names.end();
   });
 }
 
@@ -43,7 +42,8 @@ LockRequest lock_request(const PlannedStep& step, std::size_t from, std::size_t 
   LockRequest request;
   std::set<TableLock> taken;
   for (std::size_t i = from; i < std::min(end, step.meanings.size()); ++i) {
-    if (sets(step, i, {"search_path", kResetsAll})) {
+    const bool resets = std::ranges::count(actions_of(step, i), ActionDetail::kResetAll, &Action::detail) > 0;
+    if (resets || sets(step, i, {"search_path"})) {
       if (!is_setting(step, i)) break;  // the later names cannot be resolved in advance
       request.settings.push_back(step.statements[i].text);
       taken.clear();

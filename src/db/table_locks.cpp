@@ -110,7 +110,7 @@ class TableLocks {
     const bool detaches = action.kind == ActionKind::kDetachPartition && !action.concurrently;
     if (action.kind == ActionKind::kAttachPartition || detaches)
       return add(action.other, LockMode::kAccessExclusive, lock);
-    if (action.kind == ActionKind::kCreate && action.note == "PARTITION OF") {
+    if (action.kind == ActionKind::kCreate && action.detail == ActionDetail::kPartitionOf) {
       lock.with_partitions = false;
       lock.with_default_one = true;
       add(action.other, LockMode::kAccessExclusive, lock);

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "applier/guarded_target.h"
+#include "base/escaping.h"
 #include "base/sha256.h"
-#include "base/shown.h"
 #include "db/postgres/backfill.h"
 
 namespace syzygy::migration {

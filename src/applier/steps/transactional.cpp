@@ -5,7 +5,7 @@
 
 #include "applier/guarded_target.h"
 #include "applier/statements.h"
-#include "base/shown.h"
+#include "base/escaping.h"
 
 namespace syzygy::migration {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/rules/words.h"
+#include "migration/rules/messages.h"
 
 namespace syzygy::migration {
 namespace {

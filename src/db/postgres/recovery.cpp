@@ -90,7 +90,7 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Meani
 Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Meaning& meaning) {
   for (const Action& action : meaning.actions) {
     const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
-    if (!detaches || action.note == "FINALIZE") continue;  // servers before 14 do not know it
+    if (!detaches || action.detail == ActionDetail::kFinalize) continue;  // servers before 14 do not know it
     auto rows = db_.query(
         "select 1 from pg_catalog.pg_inherits where inhrelid = pg_catalog.to_regclass($1) "
         "and inhparent = pg_catalog.to_regclass($2) and inhdetachpending",
