@@ -333,7 +333,25 @@ class Project:
             if inferred and stages[key] and step["stage"] != stages[key] and "nothing in it" not in step["why"]:
                 why = re.sub(r"^inferred: | \([^()]*\)$", "", step["why"])
                 runner = "migrate" if self.inference else "django-syzygy"
-                self._add(report, key, "stage", f"{runner} runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}")
+                message = f"{runner} runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}"
+                self._add(report, key, "stage", message, hashed=_released_wording(message))
+
+
+# Baselines hash the stage reasons in their released wording. The order matters.
+_REWORDED = (
+    (", which old code cannot violate", ", which all that old code writes keeps"),
+    ("revokes privileges that are already revoked", "revokes rights that are gone already"),
+    ("revokes the grant option for privileges", "revokes the right to grant rights"),
+    ("(grants|revokes) privileges", r"\1 rights"),
+    ("enables row-level security", "turns row level security on"),
+    ("stops (.*) from inheriting from (.*)", r"takes \1 out of what \2 holds"),
+)
+
+
+def _released_wording(message: str) -> str:
+    for current, released in _REWORDED:
+        message = re.sub(current, released, message)
+    return message
 
 
 def _disarmed(part: Part, operation: Any) -> str:
