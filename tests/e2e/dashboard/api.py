@@ -2,6 +2,7 @@
 
 import hashlib
 import urllib.request
+import uuid
 from typing import Any, Dict, List, Optional
 
 from ..support.daemon import post_json
@@ -9,6 +10,15 @@ from ..support.daemon import post_json
 
 def step(name: str) -> Dict[str, Any]:
     return {"id": name, "stage": "STAGE_PRE_DEPLOY", "atomic": True, "content": hashlib.sha256(name.encode()).hexdigest()}
+
+
+def listed(name: str, stage: str = "STAGE_POST_DEPLOY") -> Dict[str, Any]:
+    """A step in a manifest or a history."""
+    return {"id": name, "checksum": step(name)["content"], "stage": stage}
+
+
+def new_request() -> Dict[str, Any]:
+    return {"incarnation": uuid.uuid4().hex, "sequence": "1"}
 
 
 class Api:
@@ -31,6 +41,30 @@ class Api:
                 **more,
             },
         )
+
+    def vote(self, target: str, party: str, release: str, drops: List[str], quorum: int, **more: Any) -> Any:
+        """For a release whose migrations are these pending post-deploy steps."""
+        plan = {"stage": "STAGE_POST_DEPLOY", "steps": [{**step(name), "stage": "STAGE_POST_DEPLOY"} for name in drops]}
+        manifest = {"steps": [listed(name) for name in drops]}
+        return self.join(
+            target,
+            party,
+            [],
+            {"parties": quorum},
+            request=new_request(),
+            plan=plan,
+            release=release,
+            manifest=manifest,
+            voteFor="86400s",
+            **more,
+        )
+
+    def attend(self, target: str, party: str, release: str) -> None:
+        instance = hashlib.sha256(f"{party} {release}".encode()).hexdigest()[:16]
+        self.post(f"/v1/targets/{target}/presences", {"party": party, "release": release, "instance": instance})
+
+    def set_gate(self, target: str, actor: str = "Bob", reason: str = "a test", **change: Any) -> None:
+        self.post(f"/v1/targets/{target}/gate", {"request": new_request(), "actor": actor, "reason": reason, **change})
 
     def apply(self, target: str, joined: Any) -> "Run":
         return Run(self, target, joined)

@@ -9,7 +9,7 @@ from typing import Any, Dict
 
 from ..support.daemon import get_json
 from ..support.processes import wait_until
-from .api import step
+from .api import listed, new_request
 from .case import DashboardCase
 
 MANY = 60
@@ -71,7 +71,7 @@ class OnCall(DashboardCase):
         run.report("RESULT_SUCCEEDED", stepsDone=1)
         self.api.join("missed", "eu-west", ["0002"], quorum, request={"incarnation": "e-2", "sequence": "1"}, timeout="1200s")
         self.show("missed")
-        show.wait_text(".cause .sentence", "Waits for ap-south, which was in the last round and has not come.")
+        show.wait_text(".cause .sentence", "Waiting for ap-south.")
         show.wait_text(".cause .counts", "1 missing")
         show.wait_text(".cause .clocks", "Times out at")
         show.wait_text('.party[data-party="ap-south"]', "missing")
@@ -183,27 +183,101 @@ class OnCall(DashboardCase):
         show.click('#act [type="submit"]')
         show.wait_text(".events", "ap-south is no longer excused: it is back (by Ada)")
 
-    def test_shows_which_releases_run_and_what_holds_the_gate(self) -> None:
+    def test_shows_what_holds_the_gate_and_offers_only_to_end_an_override(self) -> None:
         show = self.browser
-        instance = {"party": "eu-west", "host": "orders-1"}
-        self.api.post("/v1/targets/gated/presences", {**instance, "release": "v41", "instance": "old"})
-        self.api.post("/v1/targets/gated/presences", {**instance, "release": "v42", "instance": "new"})
-        plan = {"stage": "STAGE_POST_DEPLOY", "steps": [{**step("0002"), "stage": "STAGE_POST_DEPLOY"}]}
-        self.api.join("gated", "eu-west", [], {"parties": 2}, plan=plan, release="v42", voteFor="86400s")
+        for release in ("v41", "v42"):
+            self.api.attend("gated", "eu-west", release)
+        self.api.vote("gated", "eu-west", "v42", ["0002"], 2)
         self.show("gated")
         show.wait_text('.party[data-party="eu-west"]', "voted")
-        vote = {"request": {"incarnation": "dba", "sequence": "1"}, "party": "dba", "reason": "reviewed"}
+        vote = {"request": new_request(), "party": "dba", "reason": "reviewed"}
         self.api.post("/v1/targets/gated/vote", {**vote, "planHash": self.state("gated")["rounds"][0]["planHash"][:12]})
         show.wait_text('.party[data-party="dba"]', "reviewed")
-        show.wait_text(".cause .sentence", "the release gate is shut: 1 instance of v41 in eu-west runs")
-        show.wait_text("tr[data-holds]", "v41 blocks the gate")
+        show.wait_text(".cause .sentence", "1 instance of v41 in eu-west is running")
         show.wait_text(".head .pill", "Held")
         show.wait_text('#targets [data-target="gated"] .pill', "Held")
-        self.assertEqual(len(show.all("tr[data-running]")), 2)
-        self.act('[data-act="open"]', "the old instance is a test")
+        self.assertEqual(show.all("li[data-holds]"), ["v41: 1 instance running"])
+        self.assertEqual(show.all(".cause .command code")[0], "syzygy presence --target gated")
+        self.assertNotIn("--open", show.text("#detail"))
+        self.assertEqual(show.run("return [...document.querySelectorAll('[data-act]')].map((n) => n.dataset.act);"), ["sever"])
+
+        self.api.set_gate("gated", reason="the old instance is a test", open=True)
+        show.wait_text(".cause .sentence", "Ready to apply")
+        for text in ("0002", "1 instance", "Bob", "the old instance is a test"):
+            show.wait_text('[data-setting="override"]', text)
+        self.act('[data-act="endOverride"]', "it serves traffic")
         show.click('#act [type="submit"]')
-        show.wait_text(".events", "the old instance is a test (by Ada)")
-        show.wait_text(".cause .sentence", "nobody waits who would apply")
+        show.wait_text(".events", "it serves traffic (by Ada)")
+        self.assertNotIn("gateOverride", self.state("gated"))
+        self.assertEqual(show.all('[data-setting="override"]'), [])
+
+    def test_each_region_has_a_row_and_a_newer_vote_counts(self) -> None:
+        show = self.browser
+        for party, release in (("ap", "v41"), ("eu", "v43"), ("us", "v42")):
+            self.api.attend("rows", party, release)
+        self.api.vote("rows", "eu", "v42", ["0002"], 3)
+        self.api.vote("rows", "eu", "v43", ["0002", "0003"], 3)
+        self.api.vote("rows", "us", "v42", ["0002"], 3)
+        self.show("rows")
+        show.wait_text('[data-region="eu"] [data-column="vote"]', "v43")
+        self.assertEqual(show.all("[data-region] th"), ["ap", "eu", "us"])
+        self.assertEqual(show.all('[data-column="release"]'), ["–", "v43", "v42"])
+        self.assertEqual(show.text('[data-region="ap"] [data-column="vote"]'), "none")
+        self.assertEqual(show.text('[data-region="us"] [data-column="instances"]'), "v42: 1 instance running")
+        self.assertEqual([text.split()[0] for text in show.all('[data-column="blocks"]')], ["0002", "–", "–"])
+        show.wait_text('article [data-party="eu"]', "its vote for another plan includes these steps")
+        self.assertEqual(show.all(".plans"), [], "a region that is a release ahead is no conflict")
+        show.screen(390, 844)
+        self.assertFalse(self.sideways())
+
+    def test_a_hold_says_when_it_ends(self) -> None:
+        show = self.browser
+        self.api.vote("on-hold", "eu", "v42", ["0002"], 1, hold="7200s")
+        self.show("on-hold")
+        show.wait_text('.cause[data-attention="WAITS"] .clocks', "The hold ends at")
+        self.assertNotIn("Next attempt", show.text(".cause"))
+        self.assertEqual(show.all(".cause .command"), [])
+
+    def test_marks_an_instance_that_is_incompatible_with_the_schema(self) -> None:
+        show = self.browser
+        applied = [listed("0001", "STAGE_PRE_DEPLOY"), listed("0002")]
+        for release, steps in (("v41", applied[:1]), ("v42", applied)):
+            visit = {"request": new_request(), "party": "eu", "release": release, "manifest": {"steps": steps}}
+            self.api.post("/v1/targets/rolled-back/join", {**visit, "snapshot": {"applied": {"steps": applied}}})
+            self.api.attend("rolled-back", "eu", release)
+        self.show("rolled-back")
+        show.wait_text('[data-release="v41"][data-incompatible]', "0002")
+        self.assertEqual(show.all('[data-release="v42"]:not([data-incompatible])'), ["v42: 1 instance running"])
+
+    def test_shows_the_settings_of_the_gate_as_text(self) -> None:
+        show = self.browser
+        markup = "<img src=x>"
+        self.api.attend("settings", markup, markup)
+        self.api.vote("settings", markup, markup, [markup], 2)
+        for change in ({"pause": True}, {"expireAfter": "600s"}, {"compatible": markup, "compatibleAlways": True}):
+            self.api.set_gate("settings", actor=markup, reason=markup, **change)
+        self.show("settings")
+        show.wait_text('[data-setting="pause"]', f"Set by {markup}")
+        show.wait_text('[data-setting="expiry"]', "10 min")
+        show.wait_text('[data-setting="compatible"]', f"{markup} is declared compatible with all migrations")
+        for cell in ("th", '[data-column="release"]', '[data-column="vote"]', '[data-column="instances"]'):
+            show.wait_text(f"[data-region] {cell}", markup)
+        self.assertEqual(show.all("main img, nav img"), [])
+        self.api.set_gate("settings", resume=True)
+        wait_until("the pause is gone", lambda: not show.all('[data-setting="pause"]'))
+
+    def test_archived_targets_are_hidden_until_asked_for(self) -> None:
+        show = self.browser
+        self.api.post("/v1/targets/retired-app/join", {"request": new_request(), "party": "eu"})
+        self.show("many-000")
+        show.type("#filter", "retired-app")
+        show.wait_text("#targets .name", "retired-app")
+        self.api.post("/v1/targets/retired-app/set", {"request": new_request(), "actor": "Bob", "reason": "retired", "archive": True})
+        show.wait_text("#targets", "No target matches")
+        show.click("#archived")
+        show.wait_text('[data-target="retired-app"] .pill', "Archived")
+        self.show("retired-app")
+        show.wait_text(".head .pill", "Archived")
 
     def test_gives_a_round_up(self) -> None:
         show = self.browser
@@ -248,7 +322,7 @@ class OnCall(DashboardCase):
         }
         self.api.post("/v1/targets/refused/sever", body)
         show.click('#act [type="submit"]')
-        show.wait_text("#act [role=alert]", "has ended already")
+        show.wait_text("#act [role=alert]", "has already ended")
         self.assertIn("409", show.complaints()[0], "the browser's own word about it")
 
     def test_who_may_not_act_is_told_once_and_offered_it_no_more(self) -> None:

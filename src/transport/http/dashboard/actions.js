@@ -52,16 +52,16 @@ const ACTS = {
     button: 'Confirm',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmGone: d.party}),
   },
-  open: {
-    title: (d) => `Open the release gate for ${d.target}`,
-    what: () => 'The migration will run even if older releases are still running. Their instances may fail, and the application cannot be rolled back.',
+  endOverride: {
+    title: (d) => `End the override of the release gate for ${d.target}`,
+    what: () => 'Post-deploy migrations will wait again for the instances that they would break. A migration that has started continues.',
     fields: () => [],
-    button: 'Open gate',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), open: true}),
+    button: 'End override',
+    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), close: true}),
   },
   sever: {
     title: (d) => `Abort the round of ${d.target}`,
-    what: () => 'A waiting round is cancelled immediately, and its pipelines exit with code 83. ' +
+    what: () => 'A waiting round is cancelled immediately: its votes end, and its pipelines exit with code 83. ' +
       'A running migration is asked to stop; committed steps are not rolled back.',
     fields: () => [],
     button: 'Abort',

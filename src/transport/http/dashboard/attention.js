@@ -20,6 +20,9 @@ function attentionOf(summary) {
   return ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) ? 'WORKS' : 'QUIET';
 }
 
+// Archived targets are hidden by default, unless they need attention.
+const listedTargets = () => [...known.targets.values()].filter((summary) => !summary.archived || known.archived || attentionOf(summary) !== 'QUIET');
+
 // Everything of a summary that somebody may search for: kept, since 500 of them are asked with each key that is pressed.
 const haystacks = new WeakMap();
 
@@ -43,7 +46,7 @@ function matches(text, wanted) {
 // by name.
 function grouped(wanted) {
   const groups = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, []]));
-  for (const summary of known.targets.values()) if (matches(haystack(summary), wanted)) groups[attentionOf(summary)].push(summary);
+  for (const summary of listedTargets()) if (matches(haystack(summary), wanted)) groups[attentionOf(summary)].push(summary);
   const since = (summary) => Date.parse(causeOf(summary).since || summary.changedAt || 0);
   const name = (a, b) => (a.name < b.name ? -1 : 1);
   const blocked = (summary) => Number(state(summary.state).key === 'INDETERMINATE');

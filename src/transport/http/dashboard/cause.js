@@ -24,10 +24,11 @@ function clocks(cause, round) {
   const how = key === 'GATHERING' ? 'Waiting since ' : ENDS.includes(key) || !key ? 'Since ' : 'Running since ';
   const applier = !ENDS.includes(key) && round && round.applier;
   const lease = applier ? Date.parse(known.target.now) + milliseconds(applier.leaseLeft) - now() : 0;
+  const onlyVotes = key === 'GATHERING' && (round.members || []).every((m) => m.absent || ['STANDING_LEFT', 'STANDING_LAPSED'].includes(m.standing));
   return [
     cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${span(now() - Date.parse(cause.since))}`)) : null,
-    until('Times out at', cause.givesUpAt),
-    until('Next attempt at', cause.nextAttemptAt),
+    until(onlyVotes ? 'The first vote expires at' : 'Times out at', cause.givesUpAt),
+    until(key !== 'GATHERING' ? 'Next attempt at' : round.gate && round.gate.onHold ? 'The hold ends at' : 'The gate opens at', cause.nextAttemptAt),
     lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed automatically')) : null,
   ].filter(Boolean);
 }

@@ -7,6 +7,7 @@ const CLOCKS_MS = 5000;   // a renewed lease alone is no news, so the stream doe
 const known = {
   targets: new Map(),  // name -> summary
   listed: false,       // all of them have been told once
+  archived: false,     // the list includes archived targets
   barriers: [],
   chosen: null,        // a target's name
   round: null,         // the id of one round of it: a link to that

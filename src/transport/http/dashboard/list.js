@@ -37,7 +37,9 @@ function drawTargets() {
   const wanted = by('filter').value.trim();
   const groups = grouped(wanted);
   const found = Object.values(groups).reduce((n, summaries) => n + summaries.length, 0);
-  by('count').textContent = wanted ? `${found} of ${known.targets.size}` : '';
+  by('count').textContent = wanted ? `${found} of ${listedTargets().length}` : '';
+  by('archived').hidden = ![...known.targets.values()].some((summary) => summary.archived);
+  by('archived').setAttribute('aria-pressed', String(known.archived));
   const focused = document.activeElement;
   const sections = [];
   let room = shownAtMost;
@@ -54,7 +56,7 @@ function drawTargets() {
   }
   const barriers = known.barriers.filter((barrier) => matches(`${barrier.namespace}\n${barrier.text}`.toLowerCase(), wanted));
   if (barriers.length) sections.splice(sections.findIndex((s) => s.dataset.attention === 'QUIET') >>> 0, 0, barriersSection(barriers));
-  if (!sections.length && known.listed && known.targets.size) sections.push(nothingFound(wanted));
+  if (!sections.length && wanted && known.listed && known.targets.size) sections.push(nothingFound(wanted));
   place(by('targets'), sections);
   if (found > shownAtMost && shownAtMost < TARGETS_SHOWN) {
     setTimeout(() => {
@@ -87,7 +89,7 @@ function barriersSection(barriers) {
 // The number of targets per status. Each links to its group.
 function drawHeader() {
   const counts = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, 0]));
-  for (const summary of known.targets.values()) ++counts[attentionOf(summary)];
+  for (const summary of listedTargets()) ++counts[attentionOf(summary)];
   const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && known.listed && known.targets.size > 0));
   fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key}, 'No action required')
     : h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group',

@@ -60,7 +60,7 @@ function facts(target) {
 
 function targetNodes(target) {
   const current = leading(target);
-  const s = badge(current || {});
+  const s = badge({...current, archived: target.archived});
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
   if (target.frozen) {
     nodes.push(h('p', {class: 'note', 'data-tone': 'bad'},
@@ -71,11 +71,11 @@ function targetNodes(target) {
     nodes.push(h('p', {class: 'note', 'data-tone': 'bad'}, 'This target is resynchronising until ', clock(target.resync.until), `: ${target.resync.why}.`,
       h('small', null, 'The store was restored or reset. No migration starts until then.')));
   }
-  nodes.push(causeSection(target), plansSection(target));
+  nodes.push(causeSection(target), plansSection(target), regionsSection(target));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
   else nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
-  nodes.push(releasesSection(target), visitsSection(target), historyCard(target), facts(target));
+  nodes.push(visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];
 }
 
@@ -99,7 +99,7 @@ function drawDetail() {
   const main = by('detail');
   const back = h('a', {class: 'back', href: '#/', 'data-key': 'back'}, '‹ All targets');
   if (!known.chosen) {
-    if (known.listed && known.targets.size === 0) fill(main, [empty()]);
+    if (known.listed) fill(main, [known.targets.size ? h('p', {class: 'quiet'}, 'All targets are archived.') : empty()]);
     return '';
   }
   if (!known.target) {
@@ -196,6 +196,10 @@ const DOES = {
       section.scrollIntoView({block: 'start'});
       section.querySelector('a').focus({preventScroll: true});
     });
+  },
+  archived: () => {
+    known.archived = !known.archived;
+    if (!known.chosen) go();
   },
   kind: (button) => Object.assign(past, {kind: button.dataset.kind, shown: EVENTS_SHOWN}),
   earlier: async () => {

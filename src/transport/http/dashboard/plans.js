@@ -9,9 +9,12 @@ const alike = (a, b) => a && b && a.id === b.id && a.content === b.content && a.
 function plansSection(target) {
   const main = leading(target);
   if (!main || state(main.state).key !== 'GATHERING') return null;
+  // A region that has voted for a newer release leaves a round behind, which is routine.
+  const voters = new Set((target.regions || []).filter((region) => Date.parse(region.voteUntil) > now()).map((region) => region.party));
   const sides = (target.rounds || []).filter((r) => {
     const {key} = state(r.state);
     if (key === 'GATHERING') return (r.present || 0) > 0 && (r.diverged || []).length > 0;
+    if ((r.members || []).every((m) => voters.has(m.party))) return false;
     return key === 'EXPIRED' && r.planHash !== main.planHash && Date.parse(r.endedAt) >= Date.parse(main.openedAt);  // came, and left again
   });
   if (sides.length && !sides.includes(main)) sides.push(main);

@@ -1,4 +1,4 @@
-// ---- releases: who still runs what, and what the release gate waits for ----
+// ---- releases: a row per region with what it runs and blocks, and the operators' settings of the release gate ----
 
 const GATE_MODES = {WARN: 'The release gate only warns', OFF: 'The release gate is off'};
 
@@ -8,26 +8,57 @@ function runningText(running) {
     .flatMap((part, i) => (i ? [', ', part] : [part]));
 }
 
-function releasesSection(target) {
-  const running = target.running || [];
-  const exempt = target.exempt || [];
+function voteText(region) {
+  if (!region.votedAt) return h('span', {class: 'quiet'}, 'none');
+  const vote = region.voteRelease || 'voted';
+  return Date.parse(region.voteUntil) > now() ? [vote, h('small', {class: 'quiet'}, 'valid until ', clock(region.voteUntil))]
+    : h('span', {class: 'quiet'}, vote, h('small', null, 'ended at ', clock(region.voteUntil)));
+}
+
+// `blocking` are the instances that close the gate of a waiting round.
+function regionRow(region, blocking, target) {
+  const running = region.running || [];
+  const blocks = (group) => blocking.some((held) => held.party === group.party && held.release === group.release);
+  const instances = running.map((group) => h('li', {'data-release': group.release, 'data-holds': blocks(group), 'data-incompatible': Boolean(group.incompatible)},
+    `${group.release}: `, runningText(group),
+    group.incompatible ? [' ', pill('Incompatible', 'bad'), h('small', {class: 'quiet'}, group.incompatible.text)] : null));
+  return h('tr', {'data-key': region.party, 'data-region': region.party},
+    h('th', {scope: 'row'}, region.party, region.excused ? h('small', null, 'excused') : null),
+    h('td', {'data-column': 'release'}, region.release || '–'),
+    h('td', {'data-column': 'vote'}, voteText(region)),
+    h('td', {'data-column': 'instances'}, instances.length ? h('ul', null, instances) : h('p', {class: 'quiet'}, 'none'),
+      region.rejected ? pill('Reports rejected', 'bad') : null),
+    h('td', {'data-column': 'blocks'}, region.blocksStep ? [h('span', {class: 'mono'}, region.blocksStep), h('small', null, region.blocks)] : '–',
+      running.some((group) => group.silent && blocks(group)) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
+}
+
+function gateSettings(target) {
+  const setting = (name, tone, text, detail) => h('p', {class: 'note', 'data-tone': tone, 'data-setting': name}, text, detail ? h('small', null, detail) : null);
+  const origin = (waiver) => [`Set by ${waiver.actor} at `, clock(waiver.at), `: ${waiver.reason}`];
+  const steps = (waiver) => (waiver.allSteps ? 'all migrations' : (waiver.steps || []).join(', '));
   const mode = GATE_MODES[short(target.gateMode, 'GATE_MODE_')];
-  if (!running.length && !exempt.length && !mode) return null;
-  // What the round that waits for the gate does not tolerate.
-  const gated = (target.rounds || []).map((round) => round.gate).find((gate) => gate && gate.shut);
-  const holds = new Set(((gated && gated.holds) || []).map((one) => `${one.party}\n${one.release}`));
-  const row = (one) => {
-    const held = holds.has(`${one.party}\n${one.release}`);
-    return h('tr', {'data-running': one.party, 'data-holds': held},
-      h('th', {scope: 'row'}, one.party), h('td', null, one.release, held ? h('span', {class: 'quiet'}, ' blocks the gate') : null),
-      h('td', null, runningText(one)),
-      h('td', null, one.silent && held ? act('gone', 'Confirm stopped…', {party: one.party, target: target.name}) : null));
-  };
-  return h('section', {class: 'card', 'data-key': 'releases'}, h('h2', null, 'Running releases'),
-    mode ? h('p', {class: 'note', 'data-tone': 'neutral'}, `${mode}${target.gateReason ? `: ${target.gateReason}` : ''}.`) : null,
-    running.length ? h('div', {class: 'scroll'}, h('table', null,
-      h('thead', null, h('tr', null, ['Party', 'Release', 'Instances', ''].map((t) => h('th', {scope: 'col'}, t)))),
-      h('tbody', null, running.map(row)))) : null,
-    exempt.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' is exempt from reporting until ', clock(e.until), `: ${e.reason || 'no reason given'}`)),
-    gated ? h('p', {class: 'actions'}, act('open', 'Open gate…', {target: target.name})) : null);
+  const {paused, gateOverride: override} = target;
+  return [
+    mode && setting('mode', 'neutral', `${mode}${target.gateReason ? `: ${target.gateReason}` : ''}.`),
+    paused && setting('pause', 'work', 'Post-deploy migrations are paused.', origin(paused)),
+    override && setting('override', 'bad', [`The release gate is overridden for ${steps(override)} until `, clock(override.until),
+      `. The override covers ${plural(override.instanceCount || 0, 'instance', 'instances')}`,
+      override.parties ? ` and the missing reports of ${override.parties.join(', ')}. ` : '. ',
+      act('endOverride', 'End override…', {target: target.name})], origin(override)),
+    ...(target.compatible || []).map((waiver) => setting('compatible', 'neutral', `${waiver.release} is declared compatible with ${steps(waiver)}.`, origin(waiver))),
+    target.expireAfter && setting('expiry', 'neutral', `Instances that stop reporting expire after ${span(milliseconds(target.expireAfter))}.`),
+    ...(target.exempt || []).map((e) => setting('exempt', 'neutral', [`${e.party} is exempt from reporting until `, clock(e.until), '.'], e.reason)),
+  ].filter(Boolean);
+}
+
+function regionsSection(target) {
+  const regions = target.regions || [];
+  const settings = gateSettings(target);
+  if (!regions.length && !settings.length) return null;
+  const blocking = (target.rounds || []).flatMap(({gate}) => (gate && gate.shut && gate.holds) || []);
+  return h('section', {class: 'card regions', 'data-key': 'regions'},
+    regions.length ? [h('h2', null, 'Regions'), h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'Releases by region'}, h('table', null,
+      h('thead', null, h('tr', null, ['Region', 'Release', 'Vote', 'Instances', 'Blocks'].map((t) => h('th', {scope: 'col'}, t)))),
+      h('tbody', null, regions.map((region) => regionRow(region, blocking, target)))))] : null,
+    settings.length ? [h('h2', null, 'Release gate'), settings] : null);
 }

@@ -108,7 +108,8 @@ function partiesSection(round, target) {
     const m = members.get(name);
     const visit = visits.get(name);
     if (gathers && elsewhere.has(name)) {
-      tiles.push(party(name, 'bad', [h('b', null, 'has a different plan')], {action: offered ? null : excuseButton(target, name)}));
+      const conflicts = (round.diverged || []).length > 0;  // otherwise it may only be a release behind
+      tiles.push(party(name, conflicts ? 'bad' : 'wait', [h('b', null, conflicts ? 'has a different plan' : 'is in another round')], {action: offered ? null : excuseButton(target, name)}));
       continue;
     }
     tiles.push(party(name, over ? 'neutral' : 'bad', [
@@ -129,6 +130,7 @@ function partiesSection(round, target) {
     return party(m.party, applies && !over ? 'work' : ran && state(round.state).key !== 'SUCCEEDED' ? state(round.state).tone : 'good', [
       h('b', null, how),
       [m.host, m.release, m.joinedAt ? ['since ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
+      m.lent ? 'its vote for another plan includes these steps' : '',
       m.mayApply || m.absent ? '' : 'votes only',
       m.absent && m.voteUntil && !over ? ['counts until ', clock(m.voteUntil)] : '',
       m.reason || '',
@@ -158,6 +160,7 @@ function stepsSection(round) {
   const from = (round.applier && round.applier.fromStep) || 0;
   const outcome = round.outcome || {};
   const applying = s.key === 'APPLYING';
+  const voted = round.votedSteps || 0;
   const failedAt = outcome.failedStep ? steps.findIndex((step) => step.id === outcome.failedStep) : -1;
   const at = failedAt >= 0 ? failedAt : progress ? progress.stepIndex || 0 : from;
   const done = s.key === 'SUCCEEDED' ? steps.length : s.key === 'FAILED' ? outcome.stepsDone || 0 : applying ? at : progress ? at : 0;
@@ -172,7 +175,7 @@ function stepsSection(round) {
     const [mark, tone, word] = look(first + i);
     const stage = short(step.stage, 'STAGE_').toLowerCase().replace('_', '-');
     const tags = [short(step.direction, 'DIRECTION_') === 'DOWN' ? 'down' : '', stage === 'unknown' ? 'stage unknown' : stage,
-      step.atomic ? '' : 'no transaction'].filter(Boolean).join(' · ');
+      step.atomic ? '' : 'no transaction', first + i < voted && voted < steps.length ? 'quorum reached' : ''].filter(Boolean).join(' · ');
     const note = applying && first + i === at && progress && progress.note ? progress.note : '';
     return h('li', {'data-step': step.id, 'data-look': word},
       h('span', {class: 'mark', 'data-tone': tone}, h('span', {'aria-hidden': 'true'}, mark), h('span', {class: 'visually-hidden'}, word)),

@@ -49,7 +49,7 @@ const EVENTS = {
   CONVERGED: 'The plans no longer differ',
   RESOLUTION_BEGUN: 'An operator began to resolve the round',
   EVIDENCE: 'reported too late to affect the outcome',
-  ROUND_RETIRED: 'The round was archived',
+  ROUND_RETIRED: 'The round was moved to the history',
   GRACE_GIVEN: 'Leases were extended after a restart',
   TOKEN_RAISED: 'The fencing token was raised to match the database',
   RESYNC_BEGUN: 'The store was restored or reset; elections are paused',
@@ -74,6 +74,7 @@ function state(value) {
 // The label of a round or a target summary. A round that has its quorum but cannot start, for example because of the release gate, is "Held".
 function badge(of) {
   const s = state(of.state);
+  if (of.archived) return {...s, text: 'Archived', tone: 'neutral'};
   const want = of.needed || needed(of);
   return s.key === 'GATHERING' && want > 0 && of.present >= want ? {...s, text: 'Held'} : s;
 }
