@@ -291,7 +291,7 @@ paths:
     post:
       operationId: SetTarget
       tags: [targets]
-      description: "Sets or clears the pin (quorum or roster), excuses parties, rebinds a target to another database. Audited."
+      description: "Sets or clears the pin (quorum or roster), excuses parties, rebinds a target to another database, or archives it. Audited."
       parameters:
         - $ref: "#/components/parameters/target"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -335,7 +335,7 @@ paths:
     post:
       operationId: Attend
       tags: [targets]
-      description: "Reports that an application instance is running or has stopped. Idempotent; repeat it within renewAfter."
+      description: "Reports that an application instance is running or has stopped. Idempotent; repeat it within renewAfter. If a known party's report is rejected, for example for an invalid token, the release gate stays closed for at least one presence lease."
       parameters:
         - $ref: "#/components/parameters/target"
       requestBody:
@@ -389,6 +389,27 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/SetGateResponse"
+        default:
+          $ref: "#/components/responses/Problem"
+  /v1/targets/{target}/check-release:
+    post:
+      operationId: CheckRelease
+      tags: [targets]
+      description: "Checks whether a release, given by name or by its migrations, can run on the target's current schema. Changes nothing unless `record` is set. Idempotent, so it has no request ID."
+      parameters:
+        - $ref: "#/components/parameters/target"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/CheckReleaseRequest"
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/CheckReleaseResponse"
         default:
           $ref: "#/components/responses/Problem"
   /v1/barriers/{namespace}/enter:
@@ -832,6 +853,40 @@ components:
           description: "a run only ever records SUCCEEDED"
           allOf:
             - $ref: "#/components/schemas/RoundState"
+    ListedStep:
+      type: object
+      description: "A migration in a directory or in a history."
+      properties:
+        id:
+          type: string
+        checksum:
+          type: string
+          description: "The first 16 or more digits of the checksum of its up text. Empty: unknown, which matches any checksum."
+        stage:
+          description: "optional"
+          allOf:
+            - $ref: "#/components/schemas/Stage"
+    Manifest:
+      type: object
+      description: "The whole migration directory of a release, whatever stage or last migration was requested."
+      properties:
+        steps:
+          type: array
+          description: "at most 10,000"
+          items:
+            $ref: "#/components/schemas/ListedStep"
+        floor:
+          type: string
+          description: "the release also contains every migration up to this ID that it does not list"
+    AppliedSteps:
+      type: object
+      description: "Every migration that is applied in the target database."
+      properties:
+        steps:
+          type: array
+          description: "at most 10,000"
+          items:
+            $ref: "#/components/schemas/ListedStep"
     Snapshot:
       type: object
       description: "The state that the caller read from the target database, in the same snapshot as the pending steps."
@@ -860,6 +915,10 @@ components:
         standingAll:
           type: boolean
           description: "`standing` lists every applied migration"
+        applied:
+          description: "absent: the client does not list them"
+          allOf:
+            - $ref: "#/components/schemas/AppliedSteps"
     Outcome:
       type: object
       properties:
@@ -925,6 +984,9 @@ components:
         reason:
           type: string
           description: "the reason given with the vote"
+        lent:
+          type: boolean
+          description: "the party voted for another plan, with a release that contains these steps"
     Member.Standing:
       type: string
       description: "STANDING_COUNTED: counts towards the quorum. STANDING_REPLACED: replaced by a newer incarnation of its party. STANDING_SURPLUS: not on the roster. STANDING_LAPSED: its lease or deadline has expired."
@@ -1082,6 +1144,14 @@ components:
           allOf:
             - $ref: "#/components/schemas/Gate"
           description: "absent: the release gate does not apply to this round"
+        prefix:
+          type: integer
+          minimum: 0
+          description: "Set on a SUPERSEDED round: this many of its first steps can be applied now. A client that accepts prefixes joins again with only those."
+        votedSteps:
+          type: integer
+          minimum: 0
+          description: "of a gathering round: how many of its first steps have their quorum"
     Gate:
       type: object
       description: "The state of the release gate for a round with a step that breaks old code."
@@ -1096,7 +1166,7 @@ components:
           description: "why it is closed, or would be in mode ENFORCE; empty: it is open"
         tolerates:
           type: array
-          description: "the releases that its parties named"
+          description: "the releases that its parties named and that the step does not break"
           items:
             type: string
         holds:
@@ -1115,10 +1185,23 @@ components:
           description: "when the hold (--hold) ends, unless an old instance reports again"
         openedBy:
           type: string
-          description: "the operator who opened the gate, and the reason"
+          description: "the actor and reason of the override that covers the step"
         unconfirmed:
           type: boolean
           description: "a party is unattended and no earlier release has reported; see SetGateRequest.confirm_unreported"
+        step:
+          type: string
+          description: "the step that the other fields describe: the first that the gate holds"
+        rejected:
+          type: array
+          description: "parties whose sidecar reports the daemon is refusing"
+          items:
+            type: string
+        paused:
+          type: boolean
+        onHold:
+          type: boolean
+          description: "the step only waits for opens_at, and needs no action"
     GateMode:
       type: string
       description: "GATE_MODE_UNSPECIFIED: in a request: no change. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: reports what would block the round, but does not block it."
@@ -1127,6 +1210,100 @@ components:
         - GATE_MODE_ENFORCE
         - GATE_MODE_WARN
         - GATE_MODE_OFF
+    Compatibility:
+      type: object
+      description: "Whether a release can run on the target's current schema."
+      properties:
+        kind:
+          $ref: "#/components/schemas/Compatibility.Kind"
+        step:
+          type: string
+        text:
+          type: string
+          description: "one sentence, for people"
+    Compatibility.Kind:
+      type: string
+      description: "KIND_UNKNOWN_HISTORY: no client has listed the applied migrations. KIND_UNKNOWN_RELEASE: no client has listed the release's migrations. KIND_CHECKSUM_DIFFERS: a different migration is applied under the ID `step`. KIND_LACKS_APPLIED: the release lacks `step`, which is not pre-deploy and is applied or being applied. KIND_NEEDS_PENDING: the release ships `step`, which is not applied and not known to be post-deploy."
+      enum:
+        - KIND_UNSPECIFIED
+        - KIND_UNKNOWN_HISTORY
+        - KIND_UNKNOWN_RELEASE
+        - KIND_CHECKSUM_DIFFERS
+        - KIND_LACKS_APPLIED
+        - KIND_NEEDS_PENDING
+        - KIND_COMPATIBLE
+    Region:
+      type: object
+      description: "One party that votes or reports instances."
+      properties:
+        party:
+          type: string
+        release:
+          type: string
+          description: "that its latest vote or call named"
+        votedAt:
+          type: string
+          format: date-time
+          description: "absent: it has no recent vote"
+        voteUntil:
+          type: string
+          format: date-time
+          description: "in the past if the vote has ended"
+        voteRelease:
+          type: string
+        running:
+          type: array
+          items:
+            $ref: "#/components/schemas/Running"
+        blocksStep:
+          type: string
+          description: "the first waiting migration that this party holds back; empty: none"
+        blocks:
+          type: string
+          description: "why, for people"
+        excused:
+          type: boolean
+        rejected:
+          type: boolean
+          description: "the daemon is refusing its sidecar reports"
+    Waiver:
+      type: object
+      description: "An operator's statement about the release gate."
+      properties:
+        actor:
+          type: string
+        reason:
+          type: string
+        at:
+          type: string
+          format: date-time
+        until:
+          type: string
+          format: date-time
+          description: "absent: it ends when its steps are applied, or when an operator ends it"
+        steps:
+          type: array
+          description: "their IDs, at most 100"
+          items:
+            type: string
+        allSteps:
+          type: boolean
+        release:
+          type: string
+          description: "of a compatible release: its name, or a prefix followed by '*'"
+        instances:
+          type: array
+          description: "of an override: those that it covers, at most 100"
+          items:
+            type: string
+        instanceCount:
+          type: integer
+          minimum: 0
+        parties:
+          type: array
+          description: "of an override: those that need not report"
+          items:
+            type: string
     Running:
       type: object
       description: "The instances of one release in one party."
@@ -1142,6 +1319,10 @@ components:
           type: integer
           minimum: 0
           description: "stopped reporting without announcing a shutdown, so they may still be running"
+        incompatible:
+          description: "Only in Target.running and Region.running: set if the release is known to be incompatible with the schema."
+          allOf:
+            - $ref: "#/components/schemas/Compatibility"
     Attention:
       type: string
       description: "How urgently a target needs an operator. Lists are sorted by it. ATTENTION_NEEDS_SOMEBODY: action required: the round is blocked or has failed. ATTENTION_WAITS: waiting for parties or for the release gate. ATTENTION_WORKS: running a migration. ATTENTION_QUIET: idle."
@@ -1205,7 +1386,7 @@ components:
         nextAttemptAt:
           type: string
           format: date-time
-          description: "when an applier that is waiting for a lock retries"
+          description: "when an applier that is waiting for a lock retries, or when a hold ends"
         lock:
           description: "absent: there is no lock wait, or the blocker is unknown"
           allOf:
@@ -1219,6 +1400,11 @@ components:
         does:
           type: string
           description: "a short description of the command's effect"
+        arguments:
+          type: array
+          description: "For a syzygy command: its arguments, unquoted and without the program's name. Empty for other programs."
+          items:
+            type: string
     Lock:
       type: object
       description: "A lock in the target database that the applier is waiting for."
@@ -1335,6 +1521,27 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/OpaqueApplied"
+        regions:
+          type: array
+          description: "sorted by name"
+          items:
+            $ref: "#/components/schemas/Region"
+        gateOverride:
+          $ref: "#/components/schemas/Waiver"
+        paused:
+          description: "present while post-deploy migrations are paused"
+          allOf:
+            - $ref: "#/components/schemas/Waiver"
+        compatible:
+          type: array
+          items:
+            $ref: "#/components/schemas/Waiver"
+        expireAfter:
+          description: "silent instances count as ended after this long. Absent: never"
+          allOf:
+            - $ref: "#/components/schemas/Duration"
+        archived:
+          type: boolean
     OpaqueApplied:
       type: object
       description: "The last opaque plan that succeeded in a stage."
@@ -1398,7 +1605,7 @@ components:
             - $ref: "#/components/schemas/RememberedRound"
     EventKind:
       type: string
-      description: "EVENT_KIND_ROUND_MOVED: state_from -> state_to. EVENT_KIND_PARTY_REPLACED: by a newer incarnation; `incarnation` is the newer one. EVENT_KIND_APPLIER_GRANTED: token. EVENT_KIND_EVIDENCE: a report that arrived too late to affect the outcome. EVENT_KIND_ROUND_RETIRED: the round was removed from the target's state; only its events remain. EVENT_KIND_GRACE_GIVEN: leases were extended once, after a restart. EVENT_KIND_TOKEN_RAISED: the target database had a higher token. EVENT_KIND_RESYNC_BEGUN: the store was restored or reset; elections are paused. EVENT_KIND_VOTE_STANDS: the party's process has exited; its vote still counts. EVENT_KIND_RELEASE_CAME: the first instance of a release in a party; `text` names the release. EVENT_KIND_RELEASE_GONE: the last such instance has stopped. EVENT_KIND_GATE_SET: by an operator. EVENT_KIND_RELEASE_SILENT: instances of a release did not report for a full lease. EVENT_KIND_RELEASE_HEARD: silent instances reported again."
+      description: "EVENT_KIND_ROUND_MOVED: state_from -> state_to. EVENT_KIND_PARTY_REPLACED: by a newer incarnation; `incarnation` is the newer one. EVENT_KIND_APPLIER_GRANTED: token. EVENT_KIND_EVIDENCE: a report that arrived too late to affect the outcome. EVENT_KIND_ROUND_RETIRED: the round was removed from the target's state; only its events remain. EVENT_KIND_GRACE_GIVEN: leases were extended once, after a restart. EVENT_KIND_TOKEN_RAISED: the target database had a higher token. EVENT_KIND_RESYNC_BEGUN: the store was restored or reset; elections are paused. EVENT_KIND_VOTE_STANDS: the party's process has exited; its vote still counts. EVENT_KIND_RELEASE_CAME: the first instance of a release in a party; `text` names the release. EVENT_KIND_RELEASE_GONE: the last such instance has stopped. EVENT_KIND_GATE_SET: the release gate changed, by an operator or with time; `text` says how. EVENT_KIND_RELEASE_SILENT: instances of a release did not report for a full lease. EVENT_KIND_RELEASE_HEARD: silent instances reported again."
       enum:
         - EVENT_KIND_UNSPECIFIED
         - EVENT_KIND_ROUND_OPENED
@@ -1527,6 +1734,16 @@ components:
         unattended:
           type: boolean
           description: "the gate stays closed while no earlier release has reported; false: the caller gets a notice"
+        manifest:
+          description: "The migrations that `release` ships, and that a vote is for. Leave it out of a revert. Without it, both contain only the plan's steps."
+          allOf:
+            - $ref: "#/components/schemas/Manifest"
+        acceptsPrefix:
+          type: boolean
+          description: "the client follows Round.prefix"
+        preDeploy:
+          type: boolean
+          description: "only pre-deploy steps were requested, so a vote does not count for post-deploy steps"
     Verdict:
       type: string
       description: "VERDICT_WAIT: the caller is a member of `round_id`: renew and watch. VERDICT_NOTHING_PENDING: the visit was recorded. VERDICT_APPLIED: already applied: by `round_id`, or recorded as an applied opaque plan. VERDICT_FAILED: this plan failed and the caller's party has not acknowledged it yet. VERDICT_INDETERMINATE: the target is blocked by a round whose outcome is unknown. VERDICT_SETTLE: nothing is pending, but a round's outcome must be determined: renew and watch, and claim if elected. VERDICT_PROCEED: Confirm: apply the steps from `from_step` on. VERDICT_STOP: Confirm: apply nothing; the round's state says why. VERDICT_DONE: accepted. VERDICT_EVIDENCE: Report, Leave: recorded without effect, because the token is stale."
@@ -1883,6 +2100,11 @@ components:
         newName:
           type: boolean
           description: "allow excusing a party that has never joined this target; otherwise PARTY_UNKNOWN"
+        archive:
+          type: boolean
+          description: "An archived target is marked in lists, and keeps its state and token. Any join or new instance restores it."
+        unarchive:
+          type: boolean
     SetTargetRequest.Pin:
       type: object
       properties:
@@ -1895,6 +2117,9 @@ components:
       properties:
         target:
           $ref: "#/components/schemas/Target"
+        notice:
+          type: string
+          description: "for people; for example, that the target was created"
     VoteRequest:
       type: object
       properties:
@@ -1958,7 +2183,7 @@ components:
           description: "This release should not start now, because an incompatible migration is running."
         notice:
           type: string
-          description: "for display: the reason, or that the schema is newer than this release"
+          description: "for display: the reason, or that this release is incompatible with the schema"
         renewAfter:
           $ref: "#/components/schemas/Duration"
     Instance:
@@ -2011,7 +2236,7 @@ components:
           $ref: "#/components/schemas/GateMode"
         open:
           type: boolean
-          description: "open the gate once, for the rounds that are gathering now, whatever is running"
+          description: "overrides the gate for the migrations that are waiting and the instances that are running now"
         confirmGone:
           type: string
           description: "a silent instance, or a party for all its silent instances. Rejected for a live instance"
@@ -2028,11 +2253,57 @@ components:
         confirmUnreported:
           type: boolean
           description: "for the rounds that are gathering now: confirms that old code without a sidecar has stopped"
+        close:
+          type: boolean
+          description: "ends the override"
+        pause:
+          type: boolean
+          description: "holds every post-deploy migration until `resume`"
+        resume:
+          type: boolean
+        expireAfter:
+          description: "silent instances count as ended after this long. Zero: never"
+          allOf:
+            - $ref: "#/components/schemas/Duration"
+        compatible:
+          type: string
+          description: "A release name, or a prefix followed by '*'. Its instances do not close the gate for the migrations that are known now. A known release, and those registered after it, may also lack the applied migrations that it lacks."
+        compatibleAlways:
+          type: boolean
+          description: "also for future migrations"
+        compatibleEnd:
+          type: boolean
+          description: "removes the declaration instead"
+        newName:
+          type: boolean
+          description: "allows `exempt` for a party that the target does not know yet"
     SetGateResponse:
       type: object
       properties:
         target:
           $ref: "#/components/schemas/Target"
+        notice:
+          type: string
+          description: "for people; for example, that the target was created"
+    CheckReleaseRequest:
+      type: object
+      properties:
+        target:
+          type: string
+        release:
+          type: string
+        manifest:
+          description: "checked instead of the set that is recorded for `release`"
+          allOf:
+            - $ref: "#/components/schemas/Manifest"
+        record:
+          type: boolean
+          description: "also record `manifest` as the set of `release`, if the caller has the party role"
+    CheckReleaseResponse:
+      type: object
+      properties:
+        compatibility:
+          $ref: "#/components/schemas/Compatibility"
     GetTargetResponse:
       type: object
       properties:
@@ -2066,6 +2337,8 @@ components:
           description: "as in Target; its text is `text`"
           allOf:
             - $ref: "#/components/schemas/Cause"
+        archived:
+          type: boolean
     ListTargetsResponse:
       type: object
       properties:

@@ -161,6 +161,43 @@ TEST(Calls, OperatorsAndLeaving) {
   EXPECT_FALSE(details_of(refused).info.reason().empty());
 }
 
+TEST(Calls, CheckRelease) {
+  const World world;
+  const auto stub = v1::Presence::NewStub(world.channel());
+  v1::CheckReleaseRequest check;
+  check.set_target("orders");
+  check.set_release("v41");
+  v1::CheckReleaseResponse checked;
+  EXPECT_EQ(details_of(stub->CheckRelease(within().get(), check, &checked)).info.reason(), "TARGET_UNKNOWN");
+
+  v1::JoinRequest visit = join_request("orders", "eu", 1);
+  visit.clear_plan();
+  v1::ListedStep& applied = *visit.mutable_snapshot()->mutable_applied()->add_steps();
+  applied.set_id("0002");
+  applied.set_checksum(std::string(16, 'a'));
+  applied.set_stage(v1::STAGE_POST_DEPLOY);
+  v1::JoinResponse joined;
+  ASSERT_TRUE(Coordinator::NewStub(world.channel())->Join(within().get(), visit, &joined).ok());
+  const auto kind = [&] {
+    const grpc::Status status = stub->CheckRelease(within().get(), check, &checked);
+    EXPECT_TRUE(status.ok()) << status.error_message();
+    return checked.compatibility().kind();
+  };
+  EXPECT_EQ(kind(), v1::Compatibility::KIND_UNKNOWN_RELEASE);
+
+  *check.mutable_manifest()->add_steps() = applied;
+  EXPECT_EQ(kind(), v1::Compatibility::KIND_COMPATIBLE);
+  check.mutable_manifest()->mutable_steps(0)->set_checksum(std::string(16, 'b'));
+  check.set_record(true);
+  EXPECT_EQ(kind(), v1::Compatibility::KIND_CHECKSUM_DIFFERS);
+  check.clear_manifest();
+  EXPECT_EQ(kind(), v1::Compatibility::KIND_CHECKSUM_DIFFERS) << "as recorded";
+  EXPECT_EQ(checked.compatibility().step(), "0002");
+
+  check.clear_release();
+  EXPECT_EQ(stub->CheckRelease(within().get(), check, &checked).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+}
+
 TEST(Calls, ListsInPages) {
   const World world;
   const auto stub = Coordinator::NewStub(world.channel());
@@ -438,6 +475,12 @@ TEST(Authorisation, EveryCallNeedsTheToken) {
     EXPECT_EQ(stub->WatchTarget(watching.get(), watch)->Finish().error_code(), grpc::StatusCode::UNAUTHENTICATED);
     const auto watching_all = with(wrong);
     EXPECT_EQ(stub->WatchTargets(watching_all.get(), {})->Finish().error_code(), grpc::StatusCode::UNAUTHENTICATED);
+    v1::CheckReleaseRequest check;
+    check.set_target("orders");
+    check.set_release("v41");
+    v1::CheckReleaseResponse checked;
+    EXPECT_EQ(v1::Presence::NewStub(world.channel())->CheckRelease(with(wrong).get(), check, &checked).error_code(),
+              grpc::StatusCode::UNAUTHENTICATED);
     v1::EnterRequest enter;
     enter.set_namespace_("n");
     enter.set_quorum(1);

@@ -259,6 +259,37 @@ TEST(Request, SetTargetTellsClearingFromLeavingAlone) {
                                         {zero.c_str(), "FIELD_INVALID", "pin.quorum"}});
 }
 
+TEST(Request, JoinCarriesTheReleaseAndTheHistory) {
+  const auto command = to_command(parse<v1::JoinRequest>(R"(
+    request { incarnation: "i" sequence: 1 } accepts_prefix: true pre_deploy: true
+    manifest { steps { id: "0004" checksum: "ab" stage: STAGE_POST_DEPLOY } steps { id: "0005" } floor: "0003" }
+    snapshot { applied { } })"));
+  ASSERT_TRUE(command) << command.error().message;
+  const auto& join = std::get<round::Join>(command->command);
+  EXPECT_TRUE(join.accepts_prefix && join.pre_deploy);
+  const round::Manifest expected{{{StepId("0004"), "ab", Stage::kPostDeploy}, {StepId("0005"), "", Stage::kUnknown}},
+                                 StepId("0003")};
+  EXPECT_EQ(join.manifest, expected);
+  EXPECT_TRUE(join.snapshot.value().applied) << "an empty history differs from an unknown one";
+}
+
+TEST(Request, SetGateTellsEndingASettingFromLeavingItAlone) {
+  const std::string id = "request { incarnation: 'i' sequence: 1 } ";
+  const auto set_gate = [&](const char* fields) {
+    return std::get<round::SetGate>(to_command(parse<v1::SetGateRequest>(id + fields)).value().command);
+  };
+  EXPECT_EQ(set_gate("close: true").pause, std::nullopt);
+  EXPECT_EQ(set_gate("close: true").expire_after, std::nullopt);
+  EXPECT_EQ(set_gate("resume: true").pause, std::optional(false));
+  EXPECT_EQ(set_gate("expire_after { }").expire_after, std::optional(Duration{0}));
+  EXPECT_EQ(set_gate("compatible: 'r*' compatible_end: true").compatible_scope, round::CompatibleScope::kNone);
+
+  const std::string open_and_close = id + "open: true close: true";
+  const std::string pause_and_resume = id + "pause: true resume: true";
+  expect_refused<v1::SetGateRequest>(
+      {{open_and_close.c_str(), "FIELD_INVALID", "close"}, {pause_and_resume.c_str(), "FIELD_INVALID", "resume"}});
+}
+
 TEST(Request, ProgressHasAnActivityOnlyIfItHasAKind) {
   const auto activity = [](const std::string& progress) {
     const auto command = to_command(parse<v1::ProgressRequest>("progress { " + progress + " }"));
@@ -405,9 +436,9 @@ TEST(Response, GoldenJson) {
       R"("incarnation":"i-eu","host":"host-eu","token":"3","fenced":true,"claimed":true,"leaseLeft":"0s"},)"
       R"("progress":{"stepCount":1,"stepId":"0004","note":"statement 1 of 2","at":"1970-01-01T00:16:40Z"},)"
       R"("openedAt":"1970-01-01T00:16:39Z","electedAt":"1970-01-01T00:16:39.500Z",)"
-      R"("cause":{"attention":"ATTENTION_WORKS","text":"eu applies 0004 (1 of 1).",)"
+      R"("cause":{"attention":"ATTENTION_WORKS","text":"eu is applying 0004 (1 of 1).",)"
       R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z"}}],"now":"1970-01-01T00:16:41Z",)"
-      R"("cause":{"attention":"ATTENTION_WORKS","text":"eu applies 0004 (1 of 1).",)"
+      R"("cause":{"attention":"ATTENTION_WORKS","text":"eu is applying 0004 (1 of 1).",)"
       R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z"},"gateMode":"GATE_MODE_ENFORCE"})");
 }
 

@@ -135,6 +135,36 @@ TEST(Server, SeversResolvesAndSets) {
   EXPECT_EQ(a.field("Content-Type"), "application/problem+json");
 }
 
+TEST(Server, ChecksAReleaseByNameOrByItsMigrations) {
+  const World world;
+  const auto check = [&](const std::string& body) {
+    return world.ask("POST", "/v1/targets/orders/check-release", body);
+  };
+  EXPECT_EQ(json_field(check(R"({"release":"v41"})").body, "reason"), "TARGET_UNKNOWN");
+
+  const std::string add = R"({"id":"0001","checksum":"aaaaaaaaaaaaaaaa","stage":"STAGE_PRE_DEPLOY"})";
+  const std::string drop = R"({"id":"0002","checksum":"bbbbbbbbbbbbbbbb","stage":"STAGE_POST_DEPLOY"})";
+  const std::string both = R"({"steps":[)" + add + "," + drop + "]}";
+  const Answer visit =
+      world.ask("POST", "/v1/targets/orders/join",
+                R"({"request":{"incarnation":"i","sequence":"1"},"party":"eu","release":"v42","manifest":)" + both +
+                    R"(,"snapshot":{"applied":)" + both + "}}");
+  ASSERT_EQ(visit.status, 200) << visit.body;
+  EXPECT_EQ(json_field(check(R"({"release":"v42"})").body, "kind"), "KIND_COMPATIBLE");
+
+  const std::string old_release = R"({"release":"v41","manifest":{"steps":[)" + add + "]}";
+  const Answer incompatible = check(old_release + "}");
+  EXPECT_EQ(incompatible.status, 200);
+  EXPECT_EQ(json_field(incompatible.body, "kind"), "KIND_LACKS_APPLIED");
+  EXPECT_EQ(json_field(incompatible.body, "step"), "0002");
+  EXPECT_EQ(json_field(check(R"({"release":"v41"})").body, "kind"), "KIND_UNKNOWN_RELEASE");
+  EXPECT_EQ(check(old_release + R"(,"record":true})").status, 200);
+  EXPECT_EQ(json_field(check(R"({"release":"v41"})").body, "kind"), "KIND_LACKS_APPLIED");
+
+  EXPECT_EQ(check("{}").status, 400);
+  EXPECT_EQ(json_field(check(R"({"relase":"v41"})").body, "reason"), "JSON_INVALID");
+}
+
 TEST(Server, PassesBarriers) {
   const World world;
   Answer a = world.ask("POST", "/v1/barriers/a%2Fb/enter", R"({"quorum":2,"party":"p1","incarnation":"i1"})");
@@ -491,6 +521,55 @@ TEST(Server, AsksForItsToken) {
   Wire wire = world.wire();
   wire.send("POST /v1/targets/a/join HTTP/1.1\r\nHost: x\r\nContent-Length: 8000000\r\n\r\n");
   EXPECT_EQ(wire.read().status, 401);
+}
+
+TEST(Server, AnUnauthenticatedReportIsRefusedAndRecordedForAKnownParty) {
+  Options options;
+  options.token = "s3cret-token";
+  const World world(options);
+  const std::string valid = "Authorization: Bearer s3cret-token\r\n";
+  const std::string revoked = "Authorization: Bearer revoked\r\n";
+  const std::string path = "/v1/targets/orders/presences";
+  const auto report = [](const std::string& party, const std::string& release) {
+    return R"({"party":")" + party + R"(","release":")" + release + R"(","instance":"i"})";
+  };
+  ASSERT_EQ(world.ask("POST", path, report("eu", "v42"), valid).status, 200);
+
+  for (const std::string& body : {report("stranger", "v41"), std::string("{"), report("eu", "v41")}) {
+    const Answer wrong = world.ask("POST", path, body, revoked);
+    EXPECT_EQ(wrong.status, 401) << body;
+    EXPECT_EQ(json_field(wrong.body, "reason"), "TOKEN_WRONG");
+    EXPECT_EQ(wrong.field("WWW-Authenticate"), "Bearer realm=\"syzygy\"");
+    EXPECT_EQ(wrong.body, world.ask("GET", "/v1/targets", "", revoked).body) << "it reveals nothing about the party";
+    const Answer missing = world.ask("POST", path, body);
+    EXPECT_EQ(missing.status, 401) << body;
+    EXPECT_EQ(json_field(missing.body, "reason"), "TOKEN_MISSING");
+  }
+  std::string state;
+  ASSERT_TRUE(eventually([&] {
+    state = world.ask("GET", "/v1/targets/orders", "", valid).body;
+    return has(state, R"("rejected":true)");
+  }));
+  EXPECT_FALSE(has(state, "stranger")) << state;
+  EXPECT_FALSE(has(state, "v41")) << state;
+
+  EXPECT_EQ(world.ask("POST", "/v1/targets/other/presences", report("eu", "v41"), revoked).status, 401);
+  EXPECT_EQ(world.ask("GET", "/v1/targets/other", "", valid).status, 404);
+}
+
+TEST(Server, AnUnauthenticatedReportThatMayBeLargeIsRefusedBeforeItsBody) {
+  Options options;
+  options.token = "s3cret-token";
+  const World world(options);
+  for (const char* fields : {"Content-Length: 4097\r\n", "Transfer-Encoding: chunked\r\n",
+                             "Content-Length: 10\r\nExpect: 100-continue\r\n"}) {
+    Wire wire = world.wire();
+    wire.send(request("POST", "/v1/targets/orders/presences", "", fields));
+    const Answer a = wire.read();
+    EXPECT_EQ(a.status, 401) << fields;
+    EXPECT_EQ(json_field(a.body, "reason"), "TOKEN_MISSING");
+    EXPECT_EQ(a.field("Connection"), "close");
+  }
 }
 
 TEST(Server, OnLoopbackAnswersOnlyToLoopbackNames) {
