@@ -102,11 +102,11 @@ TEST(AuditLog, AChangeAndAMissingEndShow) {
     return checked(log);
   };
   EXPECT_EQ(found(4, 0, 0), "");
-  EXPECT_NE(found(4, 2, 0).find("entry 3 does not follow from entry 2"), std::string::npos) << found(4, 2, 0);
+  EXPECT_NE(found(4, 2, 0).find("entry 3 does not match the hash of entry 2"), std::string::npos) << found(4, 2, 0);
   EXPECT_NE(found(4, 4, 0).find("entry 4, the newest, was changed"), std::string::npos) << found(4, 4, 0);
-  EXPECT_NE(found(4, 0, 2).find("entry 3 comes after entry 1"), std::string::npos) << found(4, 0, 2);
-  EXPECT_NE(found(3, 0, 0).find("its end is missing"), std::string::npos) << found(3, 0, 0);
-  EXPECT_NE(found(4, 0, 1).find("its beginning is missing"), std::string::npos) << found(4, 0, 1);
+  EXPECT_NE(found(4, 0, 2).find("entry 3 follows entry 1"), std::string::npos) << found(4, 0, 2);
+  EXPECT_NE(found(3, 0, 0).find("the newest entries are missing"), std::string::npos) << found(3, 0, 0);
+  EXPECT_NE(found(4, 0, 1).find("the oldest entries are missing"), std::string::npos) << found(4, 0, 1);
 }
 
 TEST(AuditLog, AfterItsEndNothingIsTaken) {

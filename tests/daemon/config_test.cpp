@@ -44,6 +44,16 @@ TEST(Config, DefaultsAreThoseOfTheProtocol) {
   EXPECT_EQ(parsed.config->rounds.lock_delay_unfenced, Duration(10'000));
 }
 
+TEST(Config, AReceiverCanChooseTheKindsOfAlerts) {
+  const Directory directory;
+  const std::string file = directory.write(
+      "syzygyd.toml", "[[notify]]\nurl = \"http://127.0.0.1\"\nkinds = [\"stuck\", \"overdue\", \"rejected\"]\n");
+  const Parsed parsed = parse_with({"--config", file});
+  ASSERT_TRUE(parsed.config) << parsed.text;
+  EXPECT_EQ(parsed.config->receivers.at(0).kinds,
+            (std::vector{notify::Kind::kStuck, notify::Kind::kOverdue, notify::Kind::kRejected}));
+}
+
 TEST(Config, AStoreCommandThatIsNoneIsToldTheThreeThatAre) {
   for (const auto& [arguments, word] : std::vector<std::pair<std::vector<std::string>, std::string>>{
            {{"store"}, "requires a subcommand"},
@@ -125,9 +135,9 @@ TEST(Config, RefusesWhatCannotBeMeant) {
       {{"--parties-max", "many"}, "from 1 to"},
       {{"--log-level", "loud"}, "debug, error, info, warning"},
       {{"--store", "nothing:x"}, "sqlite:/DIR"},
-      {{"--store", "/var/lib/syzygy"}, "without a kind"},
-      {{"--store", "memory:x"}, "after its colon"},
-      {{"--store", "sqlite:"}, "lacks its directory"},
+      {{"--store", "/var/lib/syzygy"}, "without a scheme"},
+      {{"--store", "memory:x"}, "after the colon"},
+      {{"--store", "sqlite:"}, "requires a directory"},
       {{"--http", "7410"}, "host:port"},
       {{"--http", "127.0.0.1:70000"}, "host:port"},
       {{"--http", ""}, "--http"},

@@ -281,6 +281,52 @@ std::string join_without_a_message() {
   return "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, "") + frame(1, 4, 1, headers);
 }
 
+std::string metrics_of(const Daemon& daemon, const std::string& headers = "") {
+  const int connection = connection_to(daemon.http);
+  const std::string get = "GET /metrics HTTP/1.0\r\n" + headers + "\r\n";
+  EXPECT_EQ(send(connection, get.data(), get.size(), 0), static_cast<ssize_t>(get.size()));
+  std::string all;
+  std::array<char, 4'096> some{};
+  for (ssize_t n = 0; (n = recv(connection, some.data(), some.size(), 0)) > 0;) {
+    all.append(some.data(), static_cast<std::size_t>(n));
+  }
+  close(connection);
+  return all;
+}
+
+TEST(Syzygyd, RejectedReportsAreCountedAndLoggedOnce) {
+  const std::string token = "a-token-of-the-test";
+  const Directory directory;
+  Daemon daemon(directory, {"--token-file", directory.write("token", token)});
+  const auto stub = v1::Presence::NewStub(grpc::CreateChannel(daemon.grpc, grpc::InsecureChannelCredentials()));
+  const auto report = [&](const std::string& bearer, const std::string& release) {
+    v1::AttendRequest request;
+    request.set_target("orders");
+    request.set_party("eu");
+    request.set_release(release);
+    request.set_instance(release);
+    v1::AttendResponse response;
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
+    context.AddMetadata("authorization", "Bearer " + bearer);
+    return stub->Attend(&context, request, &response).error_code();
+  };
+  for (const char* release : {"v42", "v43", "v44"}) {  // each new release is an update of the target
+    EXPECT_EQ(report(token, release), grpc::StatusCode::OK);
+    EXPECT_EQ(report("revoked", "v41"), grpc::StatusCode::UNAUTHENTICATED);
+  }
+  EXPECT_TRUE(eventually([&] {
+    return metrics_of(daemon, "Authorization: Bearer " + token + "\r\n").contains("\nsyzygy_rejected_regions 1\n");
+  }));
+  daemon.process.signal(SIGTERM);
+  const auto ended = daemon.process.wait();
+  ASSERT_TRUE(ended);
+  const std::string message = "reports are being rejected";
+  EXPECT_TRUE(ended->err.contains("target=orders party=eu")) << ended->err;
+  EXPECT_NE(ended->err.find(message), std::string::npos) << ended->err;
+  EXPECT_EQ(ended->err.find(message), ended->err.rfind(message)) << ended->err;
+}
+
 // Neither a client that is merely connected nor a request that never comes whole is worth waiting for, and who waits is
 // told where to go. All of that within much less than the drain.
 TEST(Syzygyd, AStopWaitsForAnswersOnly) {
@@ -316,19 +362,8 @@ TEST(Syzygyd, AStopWaitsForAnswersOnly) {
     told = v1::Barrier::NewStub(grpc::CreateChannel(daemon.grpc, grpc::InsecureChannelCredentials()))
                ->Enter(&context, enter, &entered);
   });
-  const auto metrics = [&] {
-    const int connection = connection_to(daemon.http);
-    const std::string get = "GET /metrics HTTP/1.0\r\n\r\n";
-    EXPECT_EQ(send(connection, get.data(), get.size(), 0), static_cast<ssize_t>(get.size()));
-    std::string all;
-    std::array<char, 4'096> some{};
-    for (ssize_t n = 0; (n = recv(connection, some.data(), some.size(), 0)) > 0;) {
-      all.append(some.data(), static_cast<std::size_t>(n));
-    }
-    close(connection);
-    return all;
-  };
-  EXPECT_TRUE(eventually([&] { return metrics().find("\nsyzygy_grpc_parked 2\n") != std::string::npos; })) << metrics();
+  EXPECT_TRUE(eventually([&] { return metrics_of(daemon).find("\nsyzygy_grpc_parked 2\n") != std::string::npos; }))
+      << metrics_of(daemon);
 
   daemon.process.signal(SIGTERM);
   const auto ended = daemon.process.wait();
@@ -360,7 +395,7 @@ TEST(Syzygyd, AFileThatMayNotGrowIsAFullDisk) {
   grpc::Status refused;
   EXPECT_TRUE(eventually([&] {
     refused = join(*stub, "orders", "us", std::chrono::seconds(5));
-    return refused.error_message().find("Make room") != std::string::npos;
+    return refused.error_message().find("Free up space") != std::string::npos;
   })) << refused.error_code()
       << " " << refused.error_message();
   EXPECT_FALSE(daemon.process.wait(std::chrono::seconds(0))) << "it lives";

@@ -165,7 +165,8 @@ TEST(Regression, ASuccessThatWasToldIsToldAgain) {
   world.store.restore(copy);
   ASSERT_TRUE(eventually([&] { return world.record().resync.has_value(); }));
   EXPECT_EQ(world.record().rounds.front().state, State::kSucceeded);
-  EXPECT_EQ(world.record().rounds.front().outcome->message, "as it was told before the store lost it");
+  EXPECT_EQ(world.record().rounds.front().outcome->message,
+            "this outcome was reported before the store was rolled back");
 }
 
 TEST(Regression, NobodyIsElectedWhileAnotherServerIsSuspected) {

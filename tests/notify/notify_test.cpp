@@ -30,9 +30,13 @@ round::Record record_with(round::State state) {
   return record;
 }
 
+std::vector<News> news_after(const round::Record& record, Duration patience) {
+  return news_of(record, api::alerts_of(record, patience));
+}
+
 std::vector<std::string> ids_of(const round::Record& record) {
   std::vector<std::string> ids;
-  for (const News& news : news_of(record, Duration{60'000})) ids.push_back(news.id);
+  for (const News& news : news_after(record, Duration{60'000})) ids.push_back(news.id);
   return ids;
 }
 
@@ -42,7 +46,7 @@ TEST(News, EachStateIsNewsOfItsKind) {
   EXPECT_EQ(ids_of(record_with(round::State::kFailed)), Ids{"failed/r1"});
   EXPECT_EQ(ids_of(record_with(round::State::kIndeterminate)), Ids{"indeterminate/r1"});
   EXPECT_EQ(ids_of(record_with(round::State::kExpired)), Ids{});
-  const auto waits = news_of(record_with(round::State::kGathering), Duration{60'000});
+  const auto waits = news_after(record_with(round::State::kGathering), Duration{60'000});
   ASSERT_EQ(waits.size(), 1U);
   EXPECT_EQ(waits[0].id, "waits/r1");
   EXPECT_EQ(waits[0].at, Instant{110'000});
@@ -65,12 +69,12 @@ TEST(News, ALostApplierIsNewsOnceForEachRun) {
   r.grant->token = Token{8};
   ASSERT_EQ(ids_of(record), std::vector<std::string>{"lost/r1/7"});
   r.grant->party = PartyName{"us"};
-  const std::string text = news_of(record, Duration{0}).front().text;
+  const std::string text = news_after(record, Duration{0}).front().text;
   EXPECT_TRUE(text.starts_with("The applier eu ")) << text;
 }
 
 TEST(News, AnIndeterminateRoundOffersBothOutcomes) {
-  const auto news = news_of(record_with(round::State::kIndeterminate), Duration{0});
+  const auto news = news_after(record_with(round::State::kIndeterminate), Duration{0});
   ASSERT_EQ(news.size(), 1U);
   EXPECT_NE(news[0].text.find("--as succeeded"), std::string::npos) << news[0].text;
   EXPECT_NE(news[0].text.find("--as failed"), std::string::npos) << news[0].text;
@@ -103,6 +107,8 @@ TEST(Receiver, AddressesAreReadOrRefused) {
   EXPECT_EQ(receiver.shown_as(), "https://hooks.example.com");
   receiver.targets = {"orders-*"};
   EXPECT_TRUE(receiver.wants(Kind::kFailed, "orders-prod"));
+  for (const Kind kind : {Kind::kStuck, Kind::kOverdue, Kind::kRejected})
+    EXPECT_TRUE(receiver.wants(kind, "orders-prod"));
   EXPECT_FALSE(receiver.wants(Kind::kApplied, "orders-prod"));
   EXPECT_FALSE(receiver.wants(Kind::kFailed, "billing"));
 }
