@@ -1,4 +1,4 @@
-# Alerts on syzygyd's /metrics. What to do at each: docs/operating/watching.md. Checked with:
+# Alerts on syzygyd's /metrics. The runbook is in docs/operating/watching.md. To test them:
 #   promtool test rules deploy/prometheus/syzygy.test.yml
 groups:
   - name: syzygy
@@ -8,49 +8,74 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "syzygyd at {{ $labels.instance }} does not answer"
-          runbook: "journalctl -u syzygyd on its host. Pipelines wait for it; a run that has begun goes on."
+          summary: "syzygyd at {{ $labels.instance }} is not responding"
+          runbook: "Check journalctl -u syzygyd on its host. Waiting pipelines keep retrying, and a running migration continues."
       - alert: SyzygyNotReady
         expr: syzygy_ready == 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "syzygyd at {{ $labels.instance }} cannot serve: its store does not answer, or takes no writes"
-          runbook: "curl http://HOST:7410/readyz says why."
+          summary: "syzygyd at {{ $labels.instance }} is not ready: its store is unreachable or does not accept writes"
+          runbook: "Run curl http://HOST:7410/readyz for the reason."
       - alert: SyzygyIndeterminate
         expr: max(syzygy_indeterminate_targets) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} target(s) wait for somebody who looks how a lost run ended"
-          runbook: "syzygy doctor names them, and the command that resolves each."
+          summary: "{{ $value }} target(s) are blocked because the outcome of a run is unknown"
+          runbook: "Run syzygy doctor for the targets and the commands that resolve them."
       - alert: SyzygyWaitsLong
         expr: max(syzygy_oldest_wait_seconds) > 900
         labels: {severity: ticket}
         annotations:
-          summary: "a pipeline has waited {{ $value | humanizeDuration }} for the other clusters"
-          runbook: "syzygy doctor says for whom, and the command to go on without them."
+          summary: "a pipeline has waited {{ $value | humanizeDuration }} for other clusters or the release gate"
+          runbook: "Run syzygy doctor to see what it is waiting for."
       - alert: SyzygyApplierLost
         expr: increase(syzygy_appliers_lost_total[15m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "a process that applied a migration fell silent"
-          runbook: "syzygy status: mostly another one has taken over, and there is nothing to do."
+          summary: "the lease of an applier expired"
+          runbook: "Run syzygy status. Usually another party has taken over, and no action is needed."
       - alert: SyzygyRoundFailed
         expr: increase(syzygy_rounds_failed_total[15m]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "a migration failed"
-          runbook: "syzygy doctor shows the database's own words. Mend the migration, and run the pipelines again."
+          runbook: "Run syzygy status for the step and the error. Fix the migration and rerun the pipelines."
       - alert: SyzygyCertificateEnds
         expr: min(syzygy_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels: {severity: ticket}
         annotations:
-          summary: "the certificate of syzygyd ends in {{ $value | humanizeDuration }}"
-          runbook: "Put a renewed one in its place: the daemon reads it by itself."
+          summary: "the certificate of syzygyd expires in {{ $value | humanizeDuration }}"
+          runbook: "Replace the file; the daemon reloads it automatically."
       - alert: SyzygyTargetFrozen
         expr: syzygy_frozen_targets > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} target(s) at {{ $labels.instance }} are frozen"
-          runbook: "journalctl -u syzygyd names the target and why: a record of a newer syzygyd, or damage."
+          runbook: "Check journalctl -u syzygyd for the target and the cause, such as a damaged record or one from a newer syzygyd."
+      - alert: SyzygyTargetStuck
+        expr: max(syzygy_stuck_targets) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} target(s) are stuck: votes have expired or conflict, or no process applies a migration that is ready"
+          runbook: "Run syzygy status for the cause. Usually, rerun the post-deploy pipeline."
+      - alert: SyzygyPostDeployOverdue
+        expr: max(syzygy_oldest_pending_post_deploy_seconds) > 3 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: "a post-deploy migration has been pending for {{ $value | humanizeDuration }} beyond its hold"
+          runbook: "Run syzygy status to see which region blocks it. If the release was abandoned, run syzygy abort."
+      - alert: SyzygyReportsRejected
+        expr: max(syzygy_rejected_regions) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "sidecar reports from {{ $value }} region(s) are being rejected, which blocks post-deploy migrations"
+          runbook: "The daemon's log names the target and the region. Check the sidecars' token; their log has the reason."
+      - alert: SyzygyInstancesSilent
+        expr: max(syzygy_silent_instances) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} instance(s) stopped reporting and may block post-deploy migrations"
+          runbook: "Run syzygy presence --target TARGET. After checking that they have stopped, run syzygy presence confirm-gone."

@@ -1,4 +1,4 @@
-# Each alert of syzygy.rules.yml: once where it must sound, once where it must not.
+# Each alert of syzygy.rules.yml: one case in which it fires, and one in which it does not.
 rule_files: [syzygy.rules.yml]
 evaluation_interval: 1m
 tests:
@@ -12,9 +12,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "page", "job": "syzygy", "instance": "a:7410"}
             exp_annotations:
-              summary: "syzygyd at a:7410 does not answer"
-              runbook: "journalctl -u syzygyd on its host. Pipelines wait for it; a run that has begun goes on."
-  - name: SyzygyDown, where all is well
+              summary: "syzygyd at a:7410 is not responding"
+              runbook: "Check journalctl -u syzygyd on its host. Waiting pipelines keep retrying, and a running migration continues."
+  - name: SyzygyDown, not firing
     interval: 1m
     input_series:
       - {series: 'up{job="syzygy",instance="a:7410"}', values: '1x10'}
@@ -30,9 +30,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "page", "instance": "a:7410"}
             exp_annotations:
-              summary: "syzygyd at a:7410 cannot serve: its store does not answer, or takes no writes"
-              runbook: "curl http://HOST:7410/readyz says why."
-  - name: SyzygyNotReady, where all is well
+              summary: "syzygyd at a:7410 is not ready: its store is unreachable or does not accept writes"
+              runbook: "Run curl http://HOST:7410/readyz for the reason."
+  - name: SyzygyNotReady, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_ready{instance="a:7410"}', values: '1x10'}
@@ -48,9 +48,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "page"}
             exp_annotations:
-              summary: "1 target(s) wait for somebody who looks how a lost run ended"
-              runbook: "syzygy doctor names them, and the command that resolves each."
-  - name: SyzygyIndeterminate, where all is well
+              summary: "1 target(s) are blocked because the outcome of a run is unknown"
+              runbook: "Run syzygy doctor for the targets and the commands that resolve them."
+  - name: SyzygyIndeterminate, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_indeterminate_targets{instance="a:7410"}', values: '0x10'}
@@ -66,9 +66,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "ticket"}
             exp_annotations:
-              summary: "a pipeline has waited 20m 1s for the other clusters"
-              runbook: "syzygy doctor says for whom, and the command to go on without them."
-  - name: SyzygyWaitsLong, where all is well
+              summary: "a pipeline has waited 20m 1s for other clusters or the release gate"
+              runbook: "Run syzygy doctor to see what it is waiting for."
+  - name: SyzygyWaitsLong, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_oldest_wait_seconds{instance="a:7410"}', values: '0+60x10'}
@@ -84,9 +84,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "ticket", "instance": "a:7410"}
             exp_annotations:
-              summary: "a process that applied a migration fell silent"
-              runbook: "syzygy status: mostly another one has taken over, and there is nothing to do."
-  - name: SyzygyApplierLost, where all is well
+              summary: "the lease of an applier expired"
+              runbook: "Run syzygy status. Usually another party has taken over, and no action is needed."
+  - name: SyzygyApplierLost, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_appliers_lost_total{instance="a:7410"}', values: '7x10'}
@@ -103,8 +103,8 @@ tests:
           - exp_labels: {"severity": "ticket", "instance": "a:7410"}
             exp_annotations:
               summary: "a migration failed"
-              runbook: "syzygy doctor shows the database's own words. Mend the migration, and run the pipelines again."
-  - name: SyzygyRoundFailed, where all is well
+              runbook: "Run syzygy status for the step and the error. Fix the migration and rerun the pipelines."
+  - name: SyzygyRoundFailed, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_rounds_failed_total{instance="a:7410"}', values: '7x10'}
@@ -120,9 +120,9 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "ticket"}
             exp_annotations:
-              summary: "the certificate of syzygyd ends in 10d 0h 0m 0s"
-              runbook: "Put a renewed one in its place: the daemon reads it by itself."
-  - name: SyzygyCertificateEnds, where all is well
+              summary: "the certificate of syzygyd expires in 10d 0h 0m 0s"
+              runbook: "Replace the file; the daemon reloads it automatically."
+  - name: SyzygyCertificateEnds, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_certificate_expiry_timestamp_seconds{instance="a:7410"}', values: '1814400x10'}
@@ -139,10 +139,82 @@ tests:
           - exp_labels: {"severity": "page", "instance": "a:7410"}
             exp_annotations:
               summary: "2 target(s) at a:7410 are frozen"
-              runbook: "journalctl -u syzygyd names the target and why: a record of a newer syzygyd, or damage."
-  - name: SyzygyTargetFrozen, where all is well
+              runbook: "Check journalctl -u syzygyd for the target and the cause, such as a damaged record or one from a newer syzygyd."
+  - name: SyzygyTargetFrozen, not firing
     interval: 1m
     input_series:
       - {series: 'syzygy_frozen_targets{instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyTargetFrozen, exp_alerts: []}
+  - name: SyzygyTargetStuck
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyTargetStuck
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "1 target(s) are stuck: votes have expired or conflict, or no process applies a migration that is ready"
+              runbook: "Run syzygy status for the cause. Usually, rerun the post-deploy pipeline."
+  - name: SyzygyTargetStuck, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyTargetStuck, exp_alerts: []}
+  - name: SyzygyPostDeployOverdue
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '345600x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyPostDeployOverdue
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "a post-deploy migration has been pending for 4d 0h 0m 0s beyond its hold"
+              runbook: "Run syzygy status to see which region blocks it. If the release was abandoned, run syzygy abort."
+  - name: SyzygyPostDeployOverdue, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '259200x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyPostDeployOverdue, exp_alerts: []}
+  - name: SyzygyReportsRejected
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_rejected_regions{instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyReportsRejected
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "sidecar reports from 1 region(s) are being rejected, which blocks post-deploy migrations"
+              runbook: "The daemon's log names the target and the region. Check the sidecars' token; their log has the reason."
+  - name: SyzygyReportsRejected, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_rejected_regions{instance="a:7410"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyReportsRejected, exp_alerts: []}
+  - name: SyzygyInstancesSilent
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x70'}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: SyzygyInstancesSilent
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "2 instance(s) stopped reporting and may block post-deploy migrations"
+              runbook: "Run syzygy presence --target TARGET. After checking that they have stopped, run syzygy presence confirm-gone."
+  - name: SyzygyInstancesSilent, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x30 0x40'}
+    alert_rule_test:
+      - {eval_time: 65m, alertname: SyzygyInstancesSilent, exp_alerts: []}

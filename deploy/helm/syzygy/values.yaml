@@ -10,7 +10,7 @@ imagePullSecrets: [] # for the Jobs, for example [{name: registry}]; the applica
 target: "" # required: the name that all clusters share, for example orders-prod
 party: "" # required: this cluster's name, for example eu-west
 release: "" # template; default: the tag or digest of migrations.image. Required if that is `latest` or missing
-regions: 1 # post-deploy migrations run when this many clusters have voted
+regions: 1 # a post-deploy migration runs when this many clusters have voted for a release that contains it
 expect: [] # the names of those clusters, instead of `regions`
 
 daemon:
@@ -39,7 +39,7 @@ preDeploy:
   annotations: {} # of the Job
 postDeploy:
   enabled: true
-  hold: "" # the rollback window after the last old instance stops, for example 2h; default: `hold` in syzygy.toml, or none
+  hold: "" # the rollback window after the last instance that lacks a migration stops, for example 2h; default: `hold` in syzygy.toml, or none
   schedule: "*/5 * * * *"
   timeout: 1m # how long one run waits for the release gate; the next run continues
   args: []
