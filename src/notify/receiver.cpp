@@ -8,7 +8,7 @@
 
 #include "access/identity.h"
 #include "base/name.h"
-#include "base/written.h"
+#include "base/text_decoding.h"
 
 namespace syzygy::notify {
 namespace {
@@ -30,7 +30,7 @@ Result<std::string> read_text(const std::string& key, const std::string& path) {
     return unusable(key, path, "cannot be read: " + std::generic_category().message(errno));
   }
   if (bytes.size() > kBytesMax) return unusable(key, path, "is larger than 1 MiB");
-  auto text = as_written(bytes);
+  auto text = decode_text(bytes);
   if (!text) return unusable(key, path, text.error());
   return *std::move(text);
 }
