@@ -2,9 +2,10 @@
 Django has recorded is what counts as applied; our own history says by whom, and with which content. Pure."""
 
 from dataclasses import dataclass, field, replace
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Dict, Iterable, List, Optional, Tuple
 
 from .daemon import Message
+from .manifest import applied_of
 from .plan import DOWN, POST_DEPLOY, PRE_DEPLOY, UP, Plan, Step, step_key
 
 
@@ -47,6 +48,7 @@ class Applied:
 
     content: str
     round: str
+    stage: str = ""
 
 
 @dataclass(frozen=True)
@@ -73,19 +75,25 @@ class Snapshot:
     outcome: Optional[Tuple[str, int, str]] = None  # of the round that was asked for
     standing: Tuple[str, ...] = ()  # the newest migrations that Django has recorded, newest last
     standing_all: bool = False  # there are no others
+    recorded: Tuple[str, ...] = ()  # every migration that Django has recorded; a deleted one stays until migrate --prune
 
     def unfinished(self, step: str) -> Optional[Begun]:
         """Its mark, where it was begun outside a transaction and nobody knows how far it came."""
         mark = self.begun.get(step_key(step))
         return mark if mark is not None and not mark.ended else None
 
-    def to_json(self) -> Message:
+    def to_json(self, on_disk: Iterable[str] = ()) -> Message:
+        """`on_disk`: a squashed migration among these is applied as soon as its parts are, though Django records it only later."""
         out: Message = {
             "token": str(self.claim.token),
             "recent": [_known(step).to_json() for step in self.recent],
             "standing": list(self.standing),
             "standingAll": self.standing_all,
         }
+        rows = {step: self.applied.get(step_key(step)) for step in {*self.recorded, *on_disk} if self.stands(step)}
+        applied = applied_of({step: row.stage if row else "" for step, row in rows.items()})
+        if applied is not None:
+            out["applied"] = applied
         if self.last_outcome:
             out["lastOutcome"] = outcome_json(self.last_outcome)
         return out

@@ -5,11 +5,12 @@ Both are subclasses of whichever executor the command uses (django-syzygy's for 
 
 import sys
 import time
-from typing import Any, Callable, Dict, List, Optional, Tuple, Type
+from typing import Any, Callable, List, Mapping, Optional, Tuple, Type
 
 from django.db import connections
 from django.db.migrations import Migration
 from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.utils import DatabaseError, InterfaceError
 
@@ -18,6 +19,7 @@ from .databases import Postgres, is_lock_timeout
 from .fence import Busy, Changed, Footing, Name, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable
 from .lock_wait import LockNotGranted, LockWait, StartOver
+from .manifest import MigrationFile
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
 from .progress import RECONNECTING, Progress
 from .settings import RoundSettings
@@ -40,8 +42,8 @@ DjangoPlan = List[Tuple[Migration, bool]]
 class Planned(Exception):
     """Not an error: what the command would apply, and the migrations that there are."""
 
-    def __init__(self, plan: DjangoPlan, disk: Dict[Name, Migration]) -> None:
-        self.plan, self.disk = plan, disk
+    def __init__(self, plan: DjangoPlan, loader: MigrationLoader) -> None:
+        self.plan, self.loader = plan, loader
         super().__init__()
 
 
@@ -53,7 +55,7 @@ def planning(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
             if clean_start:
                 return plan
-            raise Planned(plan, self.loader.disk_migrations)
+            raise Planned(plan, self.loader)
 
     return Planning
 
@@ -67,6 +69,18 @@ def idle(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
             return plan
 
     return Idle
+
+
+def limited(base: Type[MigrationExecutor], prefix: Plan) -> Type[MigrationExecutor]:
+    """An executor that plans only these steps. The signals get that plan too, and post_migrate gets the models as it leaves them."""
+    ids = {step.id for step in prefix.steps}
+
+    class Limited(base):
+        def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
+            plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
+            return plan if clean_start else [(migration, backward) for migration, backward in plan if str(migration) in ids]
+
+    return Limited
 
 
 def uses_transaction(connection: Any, atomic: bool) -> bool:
@@ -90,6 +104,13 @@ def plan_of(plan: DjangoPlan, pre_deploy: bool, staged: bool, fake: bool, unknow
     """`unknown`: the stage of what nobody has said one for."""
     steps = tuple(step_of(migration, backward, staged, fake, unknown) for migration, backward in plan)
     return Plan(steps, PRE_DEPLOY if pre_deploy else ALL) if steps else None
+
+
+def files_of(disk: Mapping[Name, Migration]) -> List[MigrationFile]:
+    return [
+        MigrationFile(str(migration), content_of(_source(migration)), tuple(f"{app}.{name}" for app, name in migration.replaces or ()))
+        for migration in disk.values()
+    ]
 
 
 def _source(migration: Migration) -> bytes:

@@ -176,6 +176,7 @@ class Target:
                 outcome=self._ledger.outcome_of(round_id) if round_id else None,
                 standing=standing,
                 standing_all=len(recorded) <= STANDING_MAX,
+                recorded=tuple(f"{app}.{name}" for app, name in recorded),
             )
 
     # ---- claims

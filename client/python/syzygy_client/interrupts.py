@@ -30,6 +30,7 @@ class Interrupts:
         self._cancel = cancel
         self._before: Dict[int, Any] = {}
         self._heard = 0
+        self._signal = 0
         self._why = ""
         self._holding = 0
         self._main = threading.get_ident()
@@ -81,12 +82,17 @@ class Interrupts:
         """What must not be cut in two: a signal that comes meanwhile is heard, and raises nothing."""
         return _Held(self)
 
+    def raise_held(self) -> None:
+        """Raises for a signal that arrived during :meth:`hold`. For a command that has more to do afterwards."""
+        if self._heard:
+            raise Interrupted(self._signal, f"stopped by {signal.Signals(self._signal).name}")
+
     def _hear(self, number: int, _: Optional[FrameType]) -> None:
         why, self._why = self._why, ""
         self._raised.set()
         if why and self._holding:
             return  # what was to end has ended
-        self._heard += 1
+        self._heard, self._signal = self._heard + 1, number
         if (self._heard == 1 and not self._holding) or self._heard > 2:
             raise Interrupted(0 if why else number, why or f"stopped by {signal.Signals(number).name}")
 

@@ -85,7 +85,7 @@ class Ledger:
 
     def applied(self) -> Dict[str, Applied]:
         """By step_key()."""
-        return {step_key(str(row[0])): Applied(str(row[2]), str(row[6])) for row in self._run("applied")}
+        return {step_key(str(row[0])): Applied(str(row[2]), str(row[6]), str(row[1])) for row in self._run("applied")}
 
     def recent(self) -> List[Step]:
         return [Step(str(row[0]), str(row[3]), str(row[1]), str(row[2])) for row in self._run("recent")]

@@ -70,6 +70,16 @@ class Plan:
         steps = (replace(step, stage=unknown if stage == UNKNOWN else stage) for step, stage in zip(self.steps, stages))
         return replace(self, steps=tuple(steps))
 
+    def extends(self, prefix: "Plan") -> bool:
+        """Whether this plan starts with the steps of `prefix` and has more."""
+        return len(self.steps) > len(prefix.steps) and self.steps[: len(prefix.steps)] == prefix.steps
+
+    def within(self, other: "Plan") -> "Optional[Plan]":
+        """The steps whose IDs are also in `other`; None if there are none."""
+        ids = {step.id for step in other.steps}
+        steps = tuple(step for step in self.steps if step.id in ids)
+        return replace(self, steps=steps) if steps else None
+
     def suffix_of(self, whole: "Plan") -> Optional[int]:
         """Where these steps begin in `whole`, if they are its last ones; its first step is 0."""
         at = len(whole.steps) - len(self.steps)

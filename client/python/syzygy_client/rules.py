@@ -1,13 +1,14 @@
 """What one process of a round does next, and what it says of it: pure decisions over the daemon's view of a target.
 
-As next_move.cpp, words.cpp and exit_codes.cpp are for the ``syzygy`` command; src/round/PROTOCOL.md has the words. A view that comes twice,
+As next_move.cpp, messages.cpp and exit_codes.cpp are for the ``syzygy`` command; src/round/PROTOCOL.md has the words. A view that comes twice,
 or that says nothing new, gives the same move: what was dealt with already is part of :class:`Self`.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Dict, List, Optional, Tuple
 
 from .daemon import Message, printable
+from .plan import Plan
 
 GATHERING, ELECTED, APPLYING, RECOVERING = "GATHERING", "ELECTED", "APPLYING", "RECOVERING"
 SUCCEEDED, FAILED, INDETERMINATE = "SUCCEEDED", "FAILED", "INDETERMINATE"
@@ -116,6 +117,13 @@ def _end_of_run(view: Message, me: Self) -> Optional[Stop]:
     return None
 
 
+def offered_prefix(view: Message, round_id: str) -> Optional[Plan]:
+    """The first steps of the round's plan, if it was superseded so that they can be applied alone."""
+    one = find_round(view, round_id) or {}
+    plan, length = Plan.from_json(one.get("plan") or {}), number(one, "prefix")
+    return replace(plan, steps=plan.steps[:length]) if state_of(one) == SUPERSEDED and 0 < length < len(plan.steps) else None
+
+
 def knows_no_votes(view: Message, me: Self) -> bool:
     """It would have this process wait for others though it voted: a daemon that took no notice of the vote."""
     own = find_round(view, me.round)
@@ -166,11 +174,12 @@ def round_line(view: Message, one: Message) -> str:
         note = (one.get("progress") or {}).get("note")
         return (
             f"{party} was elected"
-            + (" to determine the outcome of the lost run" if settling else "")
+            + (" to determine the outcome of the lost run" if settling else " and is claiming the fence")
             + (f"; {printable(note)}" if note else "")
         )
     if state == APPLYING:
-        return f"{party} applies{_step(one)}" + (f"; aborted ({printable(one['severReason'])})" if one.get("severReason") else "")
+        aborted = f"; aborted ({printable(one['severReason'])}), waiting for it to stop" if one.get("severReason") else ""
+        return f"{party} is applying{_step(one)}{aborted}"
     if state == RECOVERING:
         return f"recovering: {printable(one.get('waitsFor') or 'the applier was lost')}"
     return outcome_line(one)
@@ -195,12 +204,13 @@ def _listed(names: List[str]) -> str:
 
 def outcome_line(one: Message) -> str:
     state, outcome = state_of(one), one.get("outcome") or {}
-    by = f" by {printable(outcome['applierParty'])}" if outcome.get("applierParty") else ""
+    party = printable(str(outcome.get("applierParty") or ""))
+    by, where = (f" by {party}", f" in {party}") if party else ("", "")
     if state == SUCCEEDED:
         done = number(outcome, "stepsDone")
         line = f"applied{by}" + (f": {done} step{'' if done == 1 else 's'}" if done else "")
     elif state == FAILED:
-        line = f"failed{by}" + (f" at step {printable(outcome['failedStep'])}" if outcome.get("failedStep") else "")
+        line = f"failed{where}" + (f" at step {printable(outcome['failedStep'])}" if outcome.get("failedStep") else "")
     elif state == INDETERMINATE:
         line = f"indeterminate: the outcome of the run{by} is unknown"
     else:
@@ -220,13 +230,13 @@ def _gathering(view: Message, one: Message) -> str:
             f"; plan differs from {', '.join(map(printable, other.get('otherParties', [])))}: {printable(other.get('firstDifference', ''))}"
         )
     visitors = [
-        printable(str(v.get("party"))) + (f" (last migration {printable(v['lastStep'])})" if v.get("lastStep") else "")
+        printable(str(v.get("party"))) + (f" (has migrations up to {printable(v['lastStep'])})" if v.get("lastStep") else "")
         for v in view.get("visits", [])
         if v.get("party") not in here and str(v.get("at", "")) >= str(one.get("openedAt", ""))
     ]
     if visitors:
         line += f"; ran with nothing pending: {', '.join(visitors)}"
-    return line + (f"; waits: {printable(one['waitsFor'])}" if one.get("waitsFor") else "")
+    return line + (f"; waiting: {printable(one['waitsFor'])}" if one.get("waitsFor") else "")
 
 
 def _step(one: Message) -> str:
@@ -253,12 +263,13 @@ def deadline(view: Optional[Message], round_id: str, reached: bool) -> int:
         return EXIT_NO_QUORUM if reached else EXIT_DAEMON
     if state_of(own) != GATHERING:
         return EXIT_ELSEWHERE
-    if number(own, "present") < number(own.get("quorum") or {}, "parties") or own.get("missing"):
+    shut = (own.get("gate") or {}).get("shut")  # a prefix that has its quorum may be all that is waiting at the gate
+    if not shut and (number(own, "present") < number(own.get("quorum") or {}, "parties") or own.get("missing")):
         return EXIT_DISAGREE if own.get("diverged") else EXIT_NO_QUORUM
     if any(state in (*IN_HAND, INDETERMINATE) for state in states):
         return EXIT_ELSEWHERE
     able = any(m.get("mayApply") and m.get("standing") == "STANDING_COUNTED" for m in own.get("members", []))
-    return EXIT_GATE if able else EXIT_NO_QUORUM
+    return EXIT_GATE if shut or able else EXIT_NO_QUORUM
 
 
 def finished(view: Message, finish: Finish, target: str, why_dissolved: str = "") -> Tuple[int, str]:

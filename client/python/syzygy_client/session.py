@@ -10,13 +10,14 @@ import random
 import threading
 import time
 import uuid
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Callable, List, Optional, Tuple
 from urllib.parse import quote
 
 from . import rules
 from .daemon import BACKOFF_SECONDS, Daemon, Message, Trouble, printable, segment
 from .errors import Refused, RoundEnded, SyzygyError, Unavailable
+from .join_fields import JoinFields
 from .plan import Plan
 from .progress import UNTYPED_FIELDS, Progress
 
@@ -26,6 +27,8 @@ LEAVE_SECONDS = 2.0
 REPORT_SECONDS = 600.0  # for a report over an outage of the daemon
 HURRIED_SECONDS = 10.0  # the same once this process was told to stop
 QUIET_SECONDS = 60.0  # CI systems kill silent jobs
+REJOIN_SECONDS = 10.0  # for the join with a prefix, and for the one with the rest, even after the timeout
+LATE_PREFIXES_MAX = 3  # followed after the timeout without one succeeding; the next offer ends the wait
 VOTES_UNKNOWN = (
     "the daemon is older than this package, and does not support votes. Upgrade syzygyd, or run all clusters "
     "together without --vote and --hold"
@@ -48,6 +51,7 @@ class Pending:
     plan: Optional[Plan]
     binding: Message
     snapshot: Message
+    manifest: Optional[Message] = None
 
 
 @dataclass(frozen=True)
@@ -105,6 +109,10 @@ class Session:
         self._at_odds = ""  # the last that was heard of another plan: who held it may have left since
         self._looked = False  # after a success, and steps were missing here
         self._joined = False
+        self._fields = JoinFields()
+        self.prefix: Optional[Plan] = None  # set while this process takes part with only these first steps of what is pending
+        self._prefix_changed = False
+        self._late_prefixes = 0
         self._typed_progress = True  # until a daemon rejects it; belongs to the other thread
 
         self._lock = threading.Condition()  # guards what follows
@@ -150,6 +158,7 @@ class Session:
                 return self._finish(view, move)
             if isinstance(move, rules.Rejoin):
                 self._member = False
+                self._follow(view, rules.offered_prefix(view, self.me.round))
                 continue
             self._tell(view)
             if now() >= self._deadline:
@@ -161,29 +170,56 @@ class Session:
                     continue
             self._watch(view)
 
+    def _follow(self, view: Message, offered: Optional[Plan]) -> None:
+        self.prefix = offered
+        if offered is None:
+            return
+        self._late_prefixes += now() >= self._deadline
+        if self._late_prefixes > LATE_PREFIXES_MAX:
+            self._give_up(view)
+        self._prefix_changed, self._at_odds = True, ""
+        self._say(f"the migrations up to {printable(offered.steps[-1].id)} can be applied first")
+
+    def join_with_rest(self) -> None:
+        """The success of a prefix does not end the session: :meth:`next` joins with the remaining steps, which decide the result."""
+        assert self.prefix is not None
+        self._say(f"the migrations up to {self.prefix.steps[-1].id} are applied; the later ones are still pending")
+        self.prefix, self._prefix_changed, self._late_prefixes, self._at_odds = None, True, 0, ""
+        self._member = False
+
     def _join(self) -> Optional[Applied]:
         pending = self._read_pending()
+        if self.prefix is not None and pending.plan is not None and pending.plan.extends(self.prefix):
+            pending = replace(pending, plan=pending.plan.within(self.prefix))
+        else:
+            self.prefix = None
         self._reread_at = now() + REREAD_SECONDS
-        if pending.plan is None:
+        # A vote replaces the party's previous one. If it were lost after a rollback, that one would still count.
+        first_vote = "voteFor" in self._about and not self._joined
+        if pending.plan is None and not first_vote:
             return self._visit(pending)
         sent_at = now()
+        deadline = max(self._deadline, sent_at + REJOIN_SECONDS) if self._prefix_changed else self._deadline
+        self._prefix_changed = False
 
         def until() -> Tuple[float, float]:
             patience = self._timeout if self._daemon.answered else self._daemon.settings.connect_timeout
-            end = self._deadline if self._daemon.answered else min(self._deadline, sent_at + patience)
+            end = deadline if self._daemon.answered else min(deadline, sent_at + patience)
             return self._daemon.clock() + end - now(), patience
 
-        body = self._join_request(pending)
+        what = "could not record the vote" if first_vote else "could not join the round"
         try:
-            _, answer = self._daemon.insist(f"{self._base}/join", body, "could not join the round", until)
+            answer = self._fields.send(
+                self._join_request(pending, deadline), lambda body: self._daemon.insist(f"{self._base}/join", body, what, until)
+            )
         except Unavailable:
             if self._joined:
                 self._give_up(self._view, reached=False)
             raise
         return self._joined_with(answer, sent_at)
 
-    def _join_request(self, pending: Pending) -> Message:
-        left = max(self._deadline - now(), 0.001)
+    def _join_request(self, pending: Pending, deadline: float) -> Message:
+        left = max(deadline - now(), 0.001)
         body: Message = {
             "request": self._request(),
             "party": self._party,
@@ -191,10 +227,13 @@ class Session:
             "timeout": f"{left:.3f}s",
             "binding": pending.binding,
             "snapshot": pending.snapshot,
+            "acceptsPrefix": True,
             **self._about,
         }
         if pending.plan is not None:
             body["plan"] = pending.plan.to_json()
+        if pending.manifest is not None:
+            body["manifest"] = pending.manifest
         if self._looked:
             body["checked"] = True
         memory = self._memory.tell(with_round=True)
@@ -206,7 +245,10 @@ class Session:
         """Nothing pending is answered at once, whether or not a daemon hears of it; only a round that lost its applier is looked after."""
         sent_at = now()
         try:
-            _, answer = self._daemon.ask(f"{self._base}/join", self._join_request(pending), patience=LEAVE_SECONDS)
+            answer = self._fields.send(
+                self._join_request(pending, self._deadline),
+                lambda body: self._daemon.ask(f"{self._base}/join", body, patience=LEAVE_SECONDS),
+            )
         except Trouble as trouble:
             self._warn(f"no migration is pending; could not report that to the daemon: {trouble}")
             return Applied("nothing to do: no migration is pending", nothing_pending=True)
@@ -223,6 +265,8 @@ class Session:
                 self._set_lease(sent_at, answer)
         notice = printable(str(answer.get("notice") or ""))
         notice = "" if notice.startswith("voted: ") else notice.split("; voted: ")[0]  # who voted is told by the round itself
+        if verdict == "VERDICT_DONE" and not round_id:
+            return Applied(f"nothing to do: {notice or 'a later vote has replaced this one'}", voted=True)
         if notice:
             self._say(notice)
         view = self._view or {}
@@ -230,7 +274,8 @@ class Session:
             self.leave("the daemon does not support votes")
             raise SyzygyError(VOTES_UNKNOWN)
         if verdict == "VERDICT_DONE":
-            return Applied(f"voted, {rules.votes_line(rules.find_round(view, round_id) or {})}", voted=True)
+            one = rules.find_round(view, round_id)
+            return Applied(f"voted, {rules.votes_line(one)}" if one else "voted", voted=True)
         if self._member:
             self._tell_joined()
             if self._keeper is None:

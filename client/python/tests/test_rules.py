@@ -53,6 +53,14 @@ class MoveTest(unittest.TestCase):
         for state in ("SUCCEEDED", "FAILED", "DISSOLVED"):
             self.assertEqual(next_move(view(one(state)), me), Rejoin())
 
+    def test_only_a_superseded_round_offers_a_proper_prefix(self) -> None:
+        plan = {"steps": [{"id": "a"}, {"id": "b"}]}
+        offered = rules.offered_prefix(view(one("SUPERSEDED", plan=plan, prefix=1)), "r")
+        self.assertEqual([step.id for step in offered.steps], ["a"])
+        for state, length in (("SUPERSEDED", 0), ("SUPERSEDED", 2), ("GATHERING", 1)):
+            self.assertIsNone(rules.offered_prefix(view(one(state, plan=plan, prefix=length)), "r"))
+        self.assertIsNone(rules.offered_prefix(view(), "r"))
+
     def test_when_a_run_must_end(self) -> None:
         run = Self("eu", round="r", dealt=5, running=5, running_round="r", fenced=True)
         applier = {"incarnation": "eu", "token": "5"}
@@ -76,7 +84,7 @@ class WordsTest(unittest.TestCase):
         gathering = one("GATHERING", "us", "eu", openedAt="2026-01-02")
         visits = [{"party": "ap", "at": "2026-01-03", "lastStep": "shop.0001_initial"}, {"party": "sa", "at": "2026-01-01"}]
         said = rules.round_line(view(gathering, visits=visits), gathering)
-        self.assertEqual(said, "2 of 3 here: eu, us; missing 1; ran with nothing pending: ap (last migration shop.0001_initial)")
+        self.assertEqual(said, "2 of 3 here: eu, us; missing 1; ran with nothing pending: ap (has migrations up to shop.0001_initial)")
 
     def test_who_is_through(self) -> None:
         voted = one("GATHERING", "eu", cause={"missing": ["us", "ap"]})
@@ -93,12 +101,12 @@ class WordsTest(unittest.TestCase):
     def test_the_step_that_is_applied(self) -> None:
         plan = {"steps": [{"id": "a"}, {"id": "b"}]}
         applying = one("APPLYING", applier={"party": "eu"}, plan=plan, progress={"stepIndex": 1, "stepId": "b", "note": "attempt 2"})
-        self.assertEqual(rules.round_line(view(applying), applying), "eu applies, step 2 of 2 (b): attempt 2")
+        self.assertEqual(rules.round_line(view(applying), applying), "eu is applying, step 2 of 2 (b): attempt 2")
 
     def test_a_failure_names_who_where_and_why_and_moves_no_cursor(self) -> None:
         failed = one("FAILED", outcome={"applierParty": "eu", "failedStep": "shop.0002_fill", "message": "\x1b[2Jdivision by zero"})
         code, text = rules.finished(view(failed), Finish("r", "FAILED"), "orders")
-        self.assertEqual((code, text), (80, "failed by eu at step shop.0002_fill:  [2Jdivision by zero"))
+        self.assertEqual((code, text), (80, "failed in eu at step shop.0002_fill:  [2Jdivision by zero"))
         lost = one("INDETERMINATE", outcome={"applierParty": "eu"})
         code, text = rules.finished(view(lost), Finish("r", "INDETERMINATE"), "orders")
         self.assertEqual(code, 84)
@@ -110,6 +118,9 @@ class WordsTest(unittest.TestCase):
             ([one("GATHERING", "eu", diverged=[{}])], 82),
             ([one("GATHERING", "eu", "us", "ap"), one("APPLYING", id="other")], 85),
             ([one("GATHERING", "eu", "us", "ap")], 86),
+            ([one("GATHERING", "eu", gate={"shut": True}, diverged=[{}])], 86),
+            ([one("GATHERING", "eu", gate={"text": "v41 is running"})], 81),
+            ([one("GATHERING", "eu", gate={"shut": True}), one("APPLYING", id="other")], 85),
             ([one("APPLYING", "eu")], 85),
             ([], 81),
         ):

@@ -1,4 +1,4 @@
-"""The release gate for `manage.py migrate` without a quorum, and the init container's `migrate --wait`, with syzygy_client alone.
+"""The release gate for `manage.py migrate`, with votes or without a quorum, and the init container's `migrate --wait`, with syzygy_client alone.
 
 Run by ctest (e2e_django_gate) through in_venv.py. $SYZYGYD names the daemon.
 """
@@ -9,10 +9,10 @@ import socket
 import sys
 import unittest
 
-from ..support.daemon import Daemon, get_json
+from ..support.daemon import Daemon, get_json, post_json
 from ..support.postgres import Postgres
 from ..support.processes import Process, wait_until
-from .shop import INITIAL, PARTIES, STEPS, Shop
+from .shop import INITIAL, PARTIES, SETTINGS, STEPS, Shop
 
 SERVER = """
 import signal, sys
@@ -22,6 +22,11 @@ get_wsgi_application()
 while True:
     signal.pause()
 """
+ADD, DROP = STEPS["0003_size"], STEPS["0004_less"]
+V1 = {"0001_initial": INITIAL, "0002_size": ADD}
+V2 = {**V1, "0003_less": DROP}
+V3 = {**V2, "0004_no_note": 'migrations.RemoveField("Order", "note")'}
+EU, US, AP = PARTIES
 
 
 class GateTest(unittest.TestCase):
@@ -36,7 +41,7 @@ class GateTest(unittest.TestCase):
         cls.addClassCleanup(cls.daemon.close)
 
     def setUp(self) -> None:
-        self.shop = Shop(self.daemon, self.postgres, {"0001_initial": INITIAL, "0002_size": STEPS["0003_size"]})
+        self.shop = Shop(self.daemon, self.postgres, V1)
         self.addCleanup(self.shop.close)
         self.shop.apps = "syzygy_client"
         refusing = self.enterContext(socket.socket())  # bound, but not listening
@@ -69,11 +74,74 @@ class GateTest(unittest.TestCase):
         wait_until("it reports", lambda: any(one["release"] == release for one in get_json(presences).get("instances", [])))
         return server
 
+    def image(self, steps: dict[str, str]) -> Shop:
+        """Another release of the project, on the same database."""
+        image = Shop(self.daemon, self.postgres, steps, database=self.shop.database, target=self.shop.target)
+        self.addCleanup(image.close)
+        image.apps = self.shop.apps
+        image.write("settings.py", SETTINGS + "SYZYGY_STAGES = True\n")
+        return image
+
+    def deploy(self, image: Shop, release: str, party: str, *arguments: str, quorum: int = 0, code: int = 0) -> str:
+        process = image.migrate(party, "--release", release, "--quorum-timeout", "30", *arguments, quorum=quorum)
+        self.assertEqual(process.wait(), code, image.said())
+        return process.output()
+
+    def compatibility(self, release: str) -> tuple[str, str]:
+        found = post_json(f"{self.daemon.url}/v1/targets/{self.shop.target}/check-release", {"release": release})["compatibility"]
+        return found["kind"], found.get("step", "")
+
+    def test_one_region_is_a_release_ahead(self) -> None:
+        v1, v2, v3 = map(self.image, (V1, V2, V3))
+        self.deploy(v1, "v1", EU, "--pre-deploy")
+        self.deploy(v2, "v2", US, "--vote", quorum=2)
+        self.assertIn("voted, 1 of 2", self.deploy(v3, "v3", EU, "--vote", quorum=2))
+        self.assertEqual(self.shop.recorded(), list(V2))
+        self.deploy(v3, "v3", US, "--vote", quorum=2)
+        self.assertEqual(self.shop.recorded(), list(V3))
+
+    def test_the_gate_passes_a_prefix_and_holds_the_rest(self) -> None:
+        self.migrate(0, "--pre-deploy", "--release", "v1")
+        self.deploy(self.image(V2), "v2", EU, "--pre-deploy")  # nothing is pending for this stage
+        self.serve("v2")
+        self.deploy(self.image(V3), "v3", EU, "--quorum-timeout", "0", code=86)
+        self.assertEqual(self.shop.recorded(), list(V2))
+
+    def test_a_rollback_replaces_the_vote_although_nothing_is_pending(self) -> None:
+        v1, v2 = map(self.image, (V1, V2))
+        self.deploy(v1, "v1", EU, "--pre-deploy")
+        self.deploy(v2, "v2", US, "--vote", quorum=2)
+        self.migrate(69, "--release", "v1", "--vote", **self.no_daemon)
+        self.deploy(v1, "v1", US, "--vote", quorum=2)
+        self.assertIn("voted, 1 of 2", self.deploy(v2, "v2", AP, "--vote", quorum=2))
+        self.assertEqual(self.shop.recorded(), list(V1))
+        self.deploy(v2, "v2", US, "--vote", quorum=2)
+        self.assertEqual(self.shop.recorded(), list(V2))
+
+    def test_a_squash_contains_the_migrations_that_it_replaces(self) -> None:
+        v1, v2, squashed = self.image(V1), self.image(V2), self.image({"0001_squashed": INITIAL})
+        squashed.step("0001_squashed", INITIAL, more=f"replaces = {[('shop', name) for name in V2]}")
+        self.deploy(v1, "v1", EU, "--pre-deploy")
+        self.deploy(v2, "v2", EU)
+        self.assertNotIn("warning", self.deploy(squashed, "v3", EU, "--pre-deploy", "--wait"))
+        self.deploy(squashed, "v3", EU, "--pre-deploy")
+        self.assertIn("0001_squashed", self.shop.recorded())
+        for release in ("v2", "v3"):
+            self.assertEqual(self.compatibility(release), ("KIND_COMPATIBLE", ""), release)
+        self.assertEqual(self.compatibility("v1"), ("KIND_LACKS_APPLIED", "shop.0003_less"))
+        self.assertRegex(self.deploy(v1, "v1", EU, "--pre-deploy", "--wait"), r"warning: .*v1.*shop\.0003_less")
+
+    def test_an_init_container_records_its_release_and_needs_no_daemon(self) -> None:
+        self.migrate(0, "--pre-deploy", "--release", "v1")
+        self.deploy(self.image(V2), "v2", EU, "--pre-deploy", "--wait")
+        self.assertEqual(self.compatibility("v2"), ("KIND_COMPATIBLE", ""))
+        self.migrate(0, "--pre-deploy", "--wait", "--release", "v1", **self.no_daemon)
+
     def test_a_drop_waits_for_the_old_release_and_an_added_column_does_not(self) -> None:
         self.migrate(0, "shop", "0001")
         old, _ = self.serve("v1"), self.serve("v2")
-        self.migrate(0, "--release", "v2")
-        self.shop.step("0003_less", STEPS["0004_less"], "0002_size")
+        self.shop.step("0003_less", DROP, "0002_size")
+        self.migrate(0, "shop", "0002", "--release", "v2")
         self.assertIn("v1", self.migrate(86, "--release", "v2", "--quorum-timeout", "1"))
         held = self.start(SYZYGY_PRESENCE="true", SYZYGY_RELEASE="v2")
         self.shop.waits(held, "v1")

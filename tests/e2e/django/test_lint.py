@@ -141,7 +141,7 @@ class LintTest(unittest.TestCase):
         told = {finding["rule"]: finding for finding in self.findings(done)}
         self.assertEqual(set(told), {"imported-model", "no-way-back", "python-under-lock"})
         self.assertEqual(told["imported-model"]["line"], self.line(project, "0002_fill", "User.objects"))
-        self.assertIn("keeps everybody out of table shop_order", told["python-under-lock"]["message"])
+        self.assertIn("blocks all queries on table shop_order", told["python-under-lock"]["message"])
         off = ["--severity", "python-under-lock=note", "--exclude-migration-tests", "RUNPYTHON_MODEL_IMPORT"]
         self.assertEqual(self.lint(project, *off).returncode, 0)
         self.assertEqual(self.lint(project, "--warnings-as-errors", "RUNPYTHON_REVERSIBLE", *off).returncode, 1)
@@ -475,7 +475,7 @@ class LintTest(unittest.TestCase):
         for arguments, environment, says in (
             (("nothing",), {}, "nothing names no migration"),
             ((), {"SYZYGY": "/nowhere/syzygy"}, "/nowhere/syzygy was not found"),
-            (("--severity", "no-rule=off"), {}, 'there is no rule "no-rule"'),
+            (("--severity", "no-rule=off"), {}, 'unknown rule "no-rule"'),
             (("--unapplied",), {}, "could not read the applied migrations from the database default"),
             (("--baseline", "none.txt"), {}, "none.txt: No such file"),
         ):

@@ -104,7 +104,7 @@ class RoundsTest(unittest.TestCase):
         ]
         pod = Process(command, os.path.join(shop.scratch.path, "pod.log"))
         self.addCleanup(pod.stop, signal.SIGKILL)
-        shop.waits(pod, "waits for shop.0002_size")
+        shop.waits(pod, "waiting for shop.0002_size")
         self.ended(shop, [shop.migrate("eu-west", "--pre-deploy", quorum=0)])  # one region after another: without the others
         self.assertEqual(pod.wait(60 * SLOWNESS), 0, pod.output())
         self.assertEqual(shop.recorded(), ["0001_initial", "0002_size"])
@@ -178,8 +178,8 @@ class RoundsTest(unittest.TestCase):
         """Who votes is done, and the last one applies; then the daemon can say what stands."""
         shop = self.shop()
         for party, said in (
-            (PARTIES[0], "voted, 1 of 3: eu-west is through, 2 are missing"),
-            (PARTIES[1], "voted, 2 of 3: eu-west and us-east are through, 1 is missing"),
+            (PARTIES[0], "voted, 1 of 3: eu-west has voted, 2 are missing"),
+            (PARTIES[1], "voted, 2 of 3: eu-west and us-east have voted, 1 is missing"),
         ):
             through = shop.migrate(party, "--vote", "--release", "v42")
             self.ended(shop, [through])
@@ -206,7 +206,7 @@ class RoundsTest(unittest.TestCase):
         self.assertEqual(codes, [1, 80, 80], shop.said())
         for process in clusters.values():
             if process.wait() == 80:
-                self.assertRegex(process.output(), r"failed by [a-z-]+ at step shop\.0002_fill: .*division by zero")
+                self.assertRegex(process.output(), r"failed in [a-z-]+ at step shop\.0002_fill: .*division by zero")
                 self.assertNotIn("Traceback", process.output())
         self.assertEqual(shop.recorded(), ["0001_initial"])
         self.ended(shop, shop.together())

@@ -1,6 +1,7 @@
 """Stages for ``manage.py migrate``.
 
 - :func:`step_stages` gives the stage of each step of a Django plan, for the release gate and the plan hash.
+- :func:`pending_stages` gives the stage in which each pending migration will be applied, for the manifest.
 - :func:`pre_deploy_executor` derives an executor whose plan is the pre-deploy part.
 - :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
 """
@@ -57,6 +58,24 @@ def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
         STEP_STAGES[_directed(inference, migration, backward).kind] if _key(migration) in loader.graph.nodes else UNKNOWN
         for migration, backward in plan
     ]
+
+
+def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
+    """By step ID, for every unapplied migration in the loader's graph.
+
+    A migration that fits either stage is post-deploy if ``--pre-deploy`` defers it behind a post-deploy one.
+    """
+    graph = loader.graph
+    pending = dict.fromkeys(key for leaf in graph.leaf_nodes() for key in graph.forwards_plan(leaf) if key not in loader.applied_migrations)
+    if uses_django_syzygy():
+        return {".".join(key): _stage_in_django_syzygy(graph.nodes[key], False) for key in pending}
+    inference = Inference(loader, connection)
+    stages: Dict[Key, str] = {}
+    for key in pending:
+        kind = inference.verdict(key).kind
+        deferred = kind is Kind.EITHER and any(stages.get(parent.key) == POST_DEPLOY for parent in graph.node_map[key].parents)
+        stages[key] = POST_DEPLOY if deferred else STEP_STAGES[kind]
+    return {".".join(key): stage for key, stage in stages.items()}
 
 
 def pre_deploy_executor(base: Type[MigrationExecutor] = MigrationExecutor) -> Type[MigrationExecutor]:

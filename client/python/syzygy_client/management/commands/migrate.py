@@ -8,7 +8,7 @@ import os
 import socket
 import sys
 import time
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple, Type
+from typing import Any, Dict, Mapping, Optional, Sequence, Set, Tuple, Type
 
 import django
 from django.apps import apps
@@ -22,18 +22,21 @@ from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
 from syzygy_client import __version__, chain, rules
-from syzygy_client.compare import Claim, compare
+from syzygy_client.compare import Claim, Snapshot, compare
 from syzygy_client.daemon import Daemon, Message, segment
 from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
-from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, idle, plan_of, planning, uses_transaction
+from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, files_of, idle, limited, plan_of, planning, uses_transaction
 from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
+from syzygy_client.join_fields import JoinFields
+from syzygy_client.manifest import manifest_of
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
+from syzygy_client.release_check import record_release
 from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
-from syzygy_client.stages.planning import PreDeployOption, pre_deploy_executor, step_stages
+from syzygy_client.stages.planning import PreDeployOption, pending_stages, pre_deploy_executor, step_stages
 from syzygy_client.step_guard import is_guarded
 
 _STAGED = apps.is_installed("syzygy")
@@ -85,7 +88,7 @@ class Command(_Base):
         parser.add_argument(
             "--release",
             default="",
-            help="The release being deployed, e.g. v42. Post-deploy migrations wait until no other release is running.",
+            help="The release being deployed, e.g. v42. A post-deploy migration waits until no release that lacks it is running.",
         )
         parser.add_argument(
             "--vote",
@@ -96,7 +99,7 @@ class Command(_Base):
         parser.add_argument(
             "--hold",
             default="0",
-            help="Delay post-deploy migrations for this long after the last instance of an older release has stopped [0].",
+            help="Delay a post-deploy migration for this long after the last instance of a release that lacks it has stopped [0].",
         )
         parser.add_argument(
             "--ignore-gate", action="store_true", help="Without a quorum: apply post-deploy migrations without asking the release gate."
@@ -148,7 +151,10 @@ class _Migrate:
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
+        self.release = str(options.get("release") or rounds.release or "")
+        self.loader: Any = None  # Django's, of the latest plan
         self.disk: Dict[Name, Any] = {}
+        self.forward = not options.get("migration_name")  # a named migration with nothing pending may be a finished revert
         self.planned: DjangoPlan = []
         self.recorded: object = None
         self.unknown = UNKNOWN
@@ -169,13 +175,32 @@ class _Migrate:
         try:
             self.django(planning(self.executor), verbosity=0)
         except Planned as planned:
-            self.disk, self.planned = planned.disk, planned.plan
+            self.loader, self.disk, self.planned = planned.loader, planned.loader.disk_migrations, planned.plan
+            if planned.plan:
+                self.forward = not any(backward for _, backward in planned.plan)
             unstaged = PRE_DEPLOY if self.pre_deploy and not _STAGED else self.unknown
             plan = plan_of(planned.plan, self.pre_deploy, _STAGED, bool(self.options.get("fake")), unstaged)
             if plan and not self.pre_deploy and stage_config.enabled():
                 return plan.with_stages(step_stages(self.connection, planned.plan), self.unknown)
             return plan
         raise SyzygyError(f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}")
+
+    def manifest(self) -> Optional[Message]:
+        """After :meth:`plan`. A revert has none: it names the release to return to, but runs from the files of a later one."""
+        if not self.forward or not (self.release or self.options.get("vote")):
+            return None
+        planned = {str(migration) for migration, _ in self.planned}
+        stages = pending_stages(self.connection, self.loader) if _STAGED or self.pre_deploy or stage_config.enabled() else {}
+        if self.pre_deploy:  # a first deployment also applies post-deploy migrations
+            stages.update(dict.fromkeys(planned, PRE_DEPLOY))
+        return manifest_of(files_of(self.disk), stages, planned if self.options.get("fake") else ())
+
+    def record_release(self, manifest: Optional[Message]) -> None:
+        if manifest is not None and (warning := record_release(self.rounds.link, self.target_name, self.release, manifest)):
+            self.warn(warning)
+
+    def snapshot_json(self, snapshot: Snapshot) -> Message:
+        return {**snapshot.to_json(map(str, self.disk.values())), "lastStep": _last(snapshot.recent)}
 
     def all_atomic(self, steps: Sequence[Step]) -> bool:
         return all(uses_transaction(self.connection, step.atomic) for step in steps)
@@ -222,7 +247,7 @@ class _Migrate:
 
 
 class _Waiter(_Migrate):
-    """For an init container: reads the database until nothing is pending, and writes nothing."""
+    """For an init container: reads the database until nothing is pending, and writes nothing to it."""
 
     def wait(self) -> None:
         deadline = time.monotonic() + self.options["quorum_timeout"]
@@ -239,6 +264,7 @@ class _Waiter(_Migrate):
                                 rules.EXIT_NO_QUORUM,
                             )
                         time.sleep(WAIT_POLL_SECONDS)
+                self.record_release(self.manifest())
         except Interrupted as stopped:
             sys.exit(128 + stopped.signal)
         self.say("no migration is pending")
@@ -247,13 +273,17 @@ class _Waiter(_Migrate):
 class _Alone(_Migrate):
     """Without a quorum: nobody is waited for, and the fence still sees to it that nothing is applied twice."""
 
-    told = ""
+    def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings) -> None:
+        super().__init__(command, options, rounds)
+        self.told = ""
+        self.ungated: Set[str] = set()  # the migrations that skip the gate because they are pre-deploy
+        # Without our options, the caller is another command, such as django-tenants creating a schema.
+        self.own_command = "ignore_gate" in options
 
     def needs_gate(self) -> bool:
         """Could the plan break a release that still runs? Then it is applied as a round of one, which the gate can hold."""
         asked = self.rounds.presence or self.options.get("release")
-        # Without our options, the caller is another command, such as django-tenants creating a schema.
-        if not asked or "ignore_gate" not in self.options or self.options["ignore_gate"] or self.options.get("fake") or self.pre_deploy:
+        if not asked or not self.own_command or self.options["ignore_gate"] or self.options.get("fake") or self.pre_deploy:
             return False
         if self.target is None and self.connection.vendor == "sqlite":  # in memory: no other process uses it
             return False
@@ -262,6 +292,7 @@ class _Alone(_Migrate):
         stages = step_stages(self.connection, self.planned)
         held = next((migration for (migration, _), stage in zip(self.planned, stages) if stage != PRE_DEPLOY), None)
         if held is None:
+            self.ungated = {str(migration) for migration, _ in self.planned}
             return False
         if self.target is None:
             raise ConfigurationError(
@@ -293,6 +324,8 @@ class _Alone(_Migrate):
         changes, fewest = 0, sys.maxsize
         while changes < CHANGES_MAX:
             plan = self.plan()
+            if plan:  # with an unknown stage in the ledger, the daemon would report the running release as incompatible
+                plan = plan.with_stages(PRE_DEPLOY if step.id in self.ungated else step.stage for step in plan.steps)
             steps = plan.steps if plan else ()
             if len(steps) >= fewest:  # else the other process goes the same way, for however many migrations
                 changes += 1
@@ -310,8 +343,8 @@ class _Alone(_Migrate):
                 continue
             except Lost as lost:
                 raise RoundEnded(str(lost), rules.EXIT_INDETERMINATE) from lost
-            if plan:
-                self._tell_others(target)
+            if plan or (self.pre_deploy and self.release):
+                self._tell_daemon(target)
             return
         raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
 
@@ -321,28 +354,29 @@ class _Alone(_Migrate):
             self.told = step
             self.say(f"{step}: {progress.note}")
 
-    def _tell_others(self, target: Target) -> None:
-        """Whoever waits with what was applied here looks again at once, instead of within half a minute."""
+    def _tell_daemon(self, target: Target) -> None:
+        """The daemon learns the release's migrations, and parties that wait with these steps look again at once."""
+        manifest = self.manifest() if self.own_command else None
+        if not self.party:
+            return self.record_release(manifest)
         snapshot = target.snapshot()
-        if not self.party or snapshot.target != self.target_name:
+        # A manifest is sent even before the first round has bound the database to the target.
+        if snapshot.target != self.target_name and (snapshot.target or manifest is None):
             return
         body: Message = {
             "request": {"incarnation": os.urandom(16).hex(), "sequence": "1"},
             "party": self.party,
             "binding": target.binding(snapshot),
-            "snapshot": {**snapshot.to_json(), "lastStep": _last(snapshot.recent)},
+            "snapshot": self.snapshot_json(snapshot),
             "host": socket.gethostname(),
+            "voterOnly": True,  # it does not stay, so it must not be elected to settle a lost run
         }
-        path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
+        if manifest is not None:
+            body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy)
         try:
-            try:
-                daemon.ask(path, body, patience=2.0)
-            except Refused as refused:
-                if "standing" not in str(refused):
-                    raise
-                for name in ("standing", "standingAll"):  # unknown to a daemon of 0.1.0
-                    del body["snapshot"][name]
-                daemon.ask(path, body, patience=2.0)
+            path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
+            JoinFields().send(body, lambda known: daemon.ask(path, known, patience=2.0))
+            target.bind()
         except Exception as error:  # they find out by themselves
             self.warn(f"could not report the result to the daemon: {error}")
 
@@ -363,7 +397,6 @@ class _Round(_Migrate):
         self.database: Target = self.target
         self.quorum = quorum
         self.bound = False
-        self.tells_less = False  # to a daemon that refuses what it does not know
         self.session: Optional[Session] = None
         self.failure: Optional[BaseException] = None  # of a migration of our own
         self.interrupts = Interrupts(self.cancel)
@@ -388,7 +421,8 @@ class _Round(_Migrate):
                     about={
                         "host": socket.gethostname(),
                         "clientVersion": f"syzygy-client {__version__}, Django {django.get_version()}",
-                        "release": self.options.get("release") or self.rounds.release,
+                        "release": self.release,
+                        "preDeploy": self.pre_deploy,
                         **voting(self.options),
                     },
                 )
@@ -416,10 +450,12 @@ class _Round(_Migrate):
         plan = self.plan()
         snapshot = self.database.snapshot()
         self.database.refuse_other_name(snapshot.target)
-        told = {**snapshot.to_json(), "lastStep": _last(snapshot.recent)}
-        if self.tells_less:
-            del told["standing"], told["standingAll"]
-        return Pending(plan, self.database.binding(snapshot), told)
+        return Pending(plan, self.database.binding(snapshot), self.snapshot_json(snapshot), self.manifest())
+
+    def own_plan(self, session: Session) -> Optional[Plan]:
+        """What is pending of the steps that this process has joined with."""
+        plan = self.plan()
+        return plan.within(session.prefix) if plan and session.prefix else plan
 
     def blocked(self, progress: Progress) -> None:
         super().blocked(progress)
@@ -448,9 +484,6 @@ class _Round(_Migrate):
             now = session.next()
         except Refused as refused:
             said = str(refused)
-            if "standing" in said and not self.tells_less:
-                self.tells_less = True
-                return True
             if "voteFor" in said or "hold:" in said:
                 raise SyzygyError(VOTES_UNKNOWN) from None
             if self.unknown != UNKNOWN or "STAGE_UNKNOWN" not in said:
@@ -460,11 +493,15 @@ class _Round(_Migrate):
         if isinstance(now, Elected):
             self._apply(session, now)
             return True
-        if not (now.nothing_pending or now.by_this_process or now.voted) and self.plan() is not None:
+        if not (now.nothing_pending or now.by_this_process or now.voted) and self.own_plan(session) is not None:
             self.say(f"{now.text}, but this database has since been restored or recreated; joining again")
             session.join_again(now)
             return True
         self.say(now.text)
+        if session.prefix and not now.voted:
+            session.join_with_rest()
+            self.interrupts.raise_held()
+            return True
         if now.nothing_pending:  # Django's own words, and its signals
             self.django(idle(self.executor))
         return False
@@ -486,7 +523,7 @@ class _Round(_Migrate):
             session.confirm(claim="CLAIM_REFUSED", rowToken=str(claimed.token))
             return
         finding = compare(elected.plan, elected.round, claimed.snapshot, claimed.previous)
-        plan = self.plan() or Plan()
+        plan = self.own_plan(session) or Plan()
         if not elected.recovery and finding["kind"] == "KIND_WHOLE" and plan != elected.plan:
             finding["kind"] = "KIND_OTHER"
         if finding["kind"] == "KIND_NOTHING":
@@ -520,7 +557,7 @@ class _Round(_Migrate):
         self.database.limit_idle(session.lease)
         own_session = self.database.session()
         try:
-            self.django(run.guarding(self.executor))
+            self.django(run.guarding(limited(self.executor, session.prefix) if session.prefix else self.executor))
             run.finish()
         except Interrupted as stopped:
             with self.interrupts.hold():
@@ -552,6 +589,9 @@ class _Round(_Migrate):
         try:
             session.report("SUCCEEDED", stepsDone=steps, inTarget=True, sessionEnded=True)
         except Unavailable as error:
+            if session.prefix:
+                last = session.prefix.steps[-1].id
+                raise Unavailable(f"the migrations up to {last} are applied, and the later ones are still pending; {error}") from None
             # What stands in the target is true all the same, and tells the others.
             self.warn(f"the migrations are applied and recorded in the database; could not report that to the daemon: {error}")
             sys.exit(0)
