@@ -317,7 +317,7 @@ class PlayedTest(unittest.TestCase):
         self.assertEqual(self.columns(), "id email phone")
         after = eu.job("CronJob")
         self.assertEqual(after.wait(BOUND), 0, after.output())
-        self.assertIn("voted, 1 of 3: eu-west is through", after.output())
+        self.assertIn("voted, 1 of 3: eu-west has voted", after.output())
 
         us.upgrade("v2", v2)
         self.assertEqual(us.job("CronJob").wait(BOUND), 0)

@@ -15,7 +15,7 @@ TABLE = "CREATE TABLE lamps (id serial PRIMARY KEY, on_since date);"
 
 def advised(run: Ended) -> List[str]:
     """The lines to type: they stand alone, indented; a marker may stand in a sentence."""
-    lines = re.finditer(r"^  (\S.*)$|write (-- syzygy:\S+) into the file", run.err, re.MULTILINE)
+    lines = re.finditer(r"^  (\S.*)$|[Aa]dd (-- syzygy:\S+) to the file", run.err, re.MULTILINE)
     return [line[1] or line[2] for line in lines]
 
 
@@ -59,9 +59,10 @@ class Advice(CliTest):
         word = r"""(?:'[^']*'|"[^"]*"|[\w./:@?=&%+-]+)"""
         commands = [found.rstrip(".:") for found in re.findall(rf"syzygy(?: {word})+", text) if " --" in found]
         self.assertGreater(len(commands), number, text)
-        shell = f'syzygy() {{ {os.environ["SYZYGY"]} "$@"; }}; {commands[number]}'
+        command = commands[number].replace('--reason "..."', '--reason "a test"')  # the placeholder itself is refused
+        shell = f'syzygy() {{ {os.environ["SYZYGY"]} "$@"; }}; {command}'
         done = subprocess.run(["sh", "-c", shell], capture_output=True, text=True, timeout=BOUND, cwd="/")
-        return Ended(done.returncode, done.stdout, done.stderr + f"\n(typed: {commands[number]})")
+        return Ended(done.returncode, done.stdout, done.stderr + f"\n(typed: {command})")
 
     def typed_well(self, text: str, number: int = 0) -> Ended:
         run = self.type(text, number)

@@ -64,7 +64,7 @@ class BadInput(CliTest):
                     with open("/dev/full", "w") as full:
                         run = subprocess.run([os.environ["SYZYGY"], *shows], stdout=full, stderr=subprocess.PIPE, text=True, timeout=60)
                     self.assertEqual((run.returncode, run.stderr.count("\n")), (2, 1), run.stderr)
-                    self.assertIn("standard output cannot be written", run.stderr)
+                    self.assertIn("could not write to standard output", run.stderr)
         # Whoever has read enough is told nothing.
         command = " ".join([os.environ["SYZYGY"], *many.migrate("eu-west", "--plan")])
         piped = subprocess.run(
@@ -76,7 +76,7 @@ class BadInput(CliTest):
             pinned = subprocess.run([os.environ["SYZYGY"], "target", "set", few.target, "--quorum", "2", "--reason", "r", *at],
                                     stdout=full, stderr=subprocess.PIPE, text=True, timeout=60)  # fmt: skip
         self.assertEqual(pinned.returncode, 0, pinned.stderr)
-        self.assertIn("done all the same", pinned.stderr)
+        self.assertIn("the command itself succeeded", pinned.stderr)
         with open("/dev/full", "w") as full:  # it ends with the first change that it cannot show
             watch = subprocess.run(
                 [os.environ["SYZYGY"], "status", "--target", few.target, "--watch", *at],
@@ -134,7 +134,7 @@ class BadInput(CliTest):
         run = syzygy(*site.migrate("eu-west", "--timeout", "0", quorum=2))
         self.assertIn(run.code, (69, 81), run.err)
         if run.code == 69:
-            self.assertIn("before the daemon had taken this process in", run.err)
+            self.assertIn("before this process could join", run.err)
 
     def test_directories(self) -> None:
         site = self.site()
@@ -295,13 +295,13 @@ class BadFiles(CliTest):
         os.mkdir(self.file)
         self.check(65, "0001_bad.sql", "directory")
         os.rmdir(self.file)
-        for leads, word in (("0001_bad.sql", "circle"), ("/nowhere", "nowhere"), ("/dev/zero", "device")):
+        for leads, word in (("0001_bad.sql", "form a loop"), ("/nowhere", "link is broken"), ("/dev/zero", "device")):
             os.symlink(leads, self.file)
             self.check(65, "0001_bad.sql", word)
             os.remove(self.file)
         os.rmdir(self.here.dir)
         os.symlink("migrations", self.here.dir)
-        self.check(65, self.here.dir, "circle")
+        self.check(65, self.here.dir, "form a loop")
         os.remove(self.here.dir)
         os.mkdir(self.here.dir)
 
@@ -318,7 +318,7 @@ class BadFiles(CliTest):
         self.write(b"SELECT 1;\n" * 1_000_001)
         self.check(65, "0001_bad.sql:1000001", "1000000 statements", lint_code=1)
         self.write(b"SELECT '" + b"x" * (2 << 20) + b"';")
-        self.check(0, "0001_bad.sql:1:1", "too large to judge", lint_code=1)
+        self.check(0, "0001_bad.sql:1:1", "too large to analyse", lint_code=1)
 
     def test_nested_ten_thousand_deep(self) -> None:
         deep = 10_000
@@ -326,7 +326,7 @@ class BadFiles(CliTest):
                           b"SELECT " + b"NOT " * deep + b"true", b"SELECT " + b"- " * 8_000 + b"a", b"SELECT * FROM " + b"(SELECT * FROM " * deep + b"a" + b") x" * deep,
                           b"SELECT " + b"CASE WHEN true THEN " * deep + b"1" + b" END" * deep, b"SELECT 1" + b" UNION SELECT 1" * deep):  # fmt: skip
             self.write(statement + b";")
-            self.check(0, "0001_bad.sql:1:1", "too deep to judge", lint_code=1)
+            self.check(0, "0001_bad.sql:1:1", "too deeply to analyse", lint_code=1)
             # The way out that it names.
             self.write(b"-- syzygy:stage pre_deploy\n" + statement + b";")
             self.assertEqual(self.here.alone("--plan").code, 0)

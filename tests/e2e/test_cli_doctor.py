@@ -163,7 +163,7 @@ class Doctor(CliTest):
         run = syzygy("doctor", "--daemon", address)
         self.assertEqual(run.code, 1, run.err)
         lines = run.out.splitlines()
-        where = next(i for i, line in enumerate(lines) if line.startswith(f"look  daemon {address}: "))
+        where = next(i for i, line in enumerate(lines) if line.startswith(f"FAIL  daemon {address}: "))
         self.assertRegex(lines[where + 1], r"^      next: \S")
 
 

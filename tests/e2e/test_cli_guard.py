@@ -50,7 +50,7 @@ class Guard(CliTest):
         site = self.site(True, m0001_users=USERS)
         with self.postgres.connect("postgres") as connection:
             connection.execute("CREATE ROLE dba SUPERUSER LOGIN")
-        self.assertIn("not for dba", self.guard(site, "install", "--mode", "require", "--allow-role", "dba"))
+        self.assertIn("except for dba", self.guard(site, "install", "--mode", "require", "--allow-role", "dba"))
         by_hand = psql(site.database, "CREATE TABLE by_hand (id int)")
         self.assertNotEqual(by_hand.code, 0)
         self.assertIn("Syzygy refuses", by_hand.err)
@@ -63,13 +63,13 @@ class Guard(CliTest):
 
     def test_it_is_shown_removed_and_written_down(self) -> None:
         site = self.site(True)
-        self.assertIn("no guard of DDL", self.guard(site))
+        self.assertIn("no DDL guard", self.guard(site))
         self.guard(site, "install", "--actor", "ada", "--reason", "wrapped tools")
         self.assertEqual(json.loads(self.guard(site, "--output", "json")), {"mode": "reject", "enabled": True, "allow_roles": []})
         self.assertEqual(psql(site.database, "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
         self.assertIn("DISABLED", self.guard(site))
         self.assertIn("removed", self.guard(site, "remove", "--actor", "eve", "--reason", "enough"))
-        self.assertIn("there was no guard", self.guard(site, "remove"))
+        self.assertIn("no DDL guard to remove", self.guard(site, "remove"))
         acts = json.loads(syzygy("history", "--database", site.database, "--output", "json").out)["audit"]
         self.assertEqual(
             [(act["what"], act["who"], act["reason"]) for act in acts], [("guard", "ada", "wrapped tools"), ("guard", "eve", "enough")]
@@ -86,14 +86,14 @@ class Guard(CliTest):
                 self.assertIn(word, run.err)
             self.assertFalse(os.path.exists(ran))
 
-        refused("reject", "no guard of DDL", "syzygy guard install --mode reject")
+        refused("reject", "no DDL guard", "syzygy guard install --mode reject")
         self.guard(site, "install")
         refused("require", "without a token", "syzygy guard install --mode require")
         self.assertEqual(psql(site.database, "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
         refused("reject", "disabled", "syzygy guard install")
         self.guard(site, "install")
         direct, site.database = site.database, self.pooled(site)
-        refused("reject", "a pooler stands between")
+        refused("reject", "a connection pooler is in front of")
         site.database = direct
         self.assertEqual(self.exec(site, "reject", "touch", ran).code, 0)
         nowhere = syzygy("exec", *site.common("eu-west", 1), "--plan-hash", "b2", "--mode", "reject", "--", "true")
@@ -154,12 +154,12 @@ class Guard(CliTest):
         direct, site.database = site.database, self.pooled(site)
         self.assertEqual(site.together(), [0, 0, 0], site.said())
         self.assertEqual(site.said().count("elected: this process applies"), 1, site.said())
-        self.assertNotIn("unfenced", site.said())
+        self.assertNotIn("without the fence", site.said())
         site.write(m0003_index="-- syzygy:no-transaction\nCREATE INDEX CONCURRENTLY users_email ON users (email);")
         self.assertEqual(site.together(), [0, 0, 0], site.said())
-        self.assertIn("run unfenced here: a pooler stands between", site.said())
+        self.assertIn("will run without the fence: the connection goes through a pooler", site.said())
         wrong = self.doctor(site)
-        self.assertIn("a pooler stands in the way", wrong["pooler"]["cause"])
+        self.assertIn("the connection goes through a pooler", wrong["pooler"]["cause"])
         self.assertIn("the server's own address", wrong["pooler"]["next"])
         site.database = direct
         self.assertEqual(self.doctor(site), {})

@@ -107,7 +107,7 @@ class StageOrder(ParcelsTest):
         self.assertIsNone(self.value(site, "SELECT fax FROM parcels"), "the column is still there")
         self.assertIn("refuses this plan until 0002", self.succeeds(site.alone("--post-deploy", "--plan")).out)
         self.succeeds(site.alone("--pre-deploy"))
-        self.assertIn("0003 is pending for --post-deploy", self.succeeds(site.alone("--pre-deploy")).err)
+        self.assertIn("0 applied, 1 deferred to post-deploy", self.succeeds(site.alone("--pre-deploy")).err)
         self.assertIn("applied 0003_fax", self.succeeds(site.alone("--post-deploy")).err)
 
 

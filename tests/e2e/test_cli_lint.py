@@ -66,10 +66,10 @@ class OutputsTest(Lint):
     def test_text(self) -> None:
         out = self.lint("migrations").out
         self.assertIn(
-            "migrations/0002_index.sql:2:1: error: builds an index on table users while writes to it wait [create-index]\n"
+            "migrations/0002_index.sql:2:1: error: builds an index on table users while blocking writes to it [create-index]\n"
             "  2 | CREATE INDEX users_name ON users (name);\n"
             "    | ^~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~\n"
-            "  why: It reads the whole table under a SHARE lock",
+            "  why: PostgreSQL scans the whole table under a SHARE lock",
             out,
         )
         self.assertIn("  1 | /* \u00e4 */ CREATE INDEX users_note ON users (note);\n    |         ^~~~", out)
@@ -128,7 +128,7 @@ class OutputsTest(Lint):
         self.write(m0004_many="".join(f"CREATE INDEX i{n} ON users (note);\n" for n in range(20)))
         out = self.lint("migrations", "--output", "github").out
         self.assertEqual(len(re.findall("(?m)^::error ", out)), 10)  # of which the last says how many there are besides
-        self.assertIn("13 more errors in the log of this step", out)
+        self.assertIn("13 more errors in this step's log", out)
         self.assertEqual(len(re.findall(r"(?m)^migrations/0004_many\.sql:\d+:1: error: builds an index", out)), 13)
 
     def test_junit(self) -> None:
@@ -171,7 +171,7 @@ class ChoosingTest(Lint):
         self.git("checkout", "-q", "branch")
         (only,) = self.found("migrations", "--since", "main")  # what main did meanwhile is not this branch's
         self.assertEqual(only["file"], "migrations/0003_note.sql")
-        self.assertIn("git knows no revision", self.lint("migrations", "--since", "nowhere", code=2).err)
+        self.assertIn("unknown git revision", self.lint("migrations", "--since", "nowhere", code=2).err)
 
     def test_files(self) -> None:
         self.write(m0001_users=USERS, m0002_index=INDEX, m0003_note=INDEX.replace("name", "note"))
@@ -227,7 +227,7 @@ class ChoosingTest(Lint):
         with open(os.path.join(self.root, "syzygy.toml"), "w") as file:
             file.write('dir = "migrations"\n[lint.severity]\ncreate-index = "off"\n')
         self.assertEqual(self.rules(code=0), [])
-        self.assertIn("no rule", self.lint("--severity", "nonsense=off", code=2).err)
+        self.assertIn("unknown rule", self.lint("--severity", "nonsense=off", code=2).err)
 
     def test_ignores(self) -> None:
         self.write(m0001_users=USERS, m0002_index="-- syzygy:ignore create-index because 40 rows\n" + INDEX)

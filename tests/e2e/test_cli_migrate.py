@@ -44,9 +44,9 @@ class Together(CliTest):
         }
         site = self.site(postgres, **past)
         planned = syzygy("plan", "--database", site.database, "--dir", site.dir, "--pre-deploy")
-        self.assertIn("--pre-deploy applies the steps of both stages here: this database is empty", planned.out)
+        self.assertIn("--pre-deploy applies both stages: this database is empty", planned.out)
         self.assertEqual(site.together("--pre-deploy"), [0, 0, 0], site.said())
-        self.assertIn("applies the steps of both stages here", site.said())
+        self.assertIn("applies both stages", site.said())
         self.assertIn("users", self.tables(site))
         before = len(site.runs)
         self.assertEqual(site.together("--post-deploy"), [0, 0, 0], site.said())
@@ -70,7 +70,7 @@ class Together(CliTest):
         site.write(m0003_bad=USERS + " -- mended", m0004_drop="DROP TABLE users;")
         again = site.alone("--pre-deploy")
         self.assertEqual(again.code, 0, again.err)
-        self.assertIn("the first deployment into this database has begun, and is not through", again.err)
+        self.assertIn("the first deployment to this database has started and not finished", again.err)
         self.assertEqual(self.tables(site), [])
 
     def test_a_database_in_use_is_no_first_deployment(self) -> None:
@@ -114,9 +114,9 @@ class Together(CliTest):
             report.execute("BEGIN; SELECT FROM users")
             given_up = site.alone("--lock-patience", "1s")
             self.assertEqual(given_up.code, 80, given_up.err)
-            self.assertIn("no lock on users within 1 s (--lock-patience): session ", given_up.err)
+            self.assertIn("timed out after 1 s (--lock-patience) waiting for a lock on users, held by session ", given_up.err)
             migration = site.start(*site.migrate(PARTIES[0], quorum=1), name=PARTIES[0])
-            wait_until("the status names the session", lambda: "waiting until users can be locked" in site.status())
+            wait_until("the status names the session", lambda: "waiting for a lock on users, held by" in site.status())
             self.assertTrue(migration.running())
             report.execute("COMMIT")
             self.assertEqual(migration.wait(), 0, site.said())
@@ -183,7 +183,7 @@ class Together(CliTest):
         self.assertEqual(older.code, 0, older.err)
         self.assertIn("nothing to do", older.err)
         site.until("nothing pending: ap-south")
-        wait_until("the others see who came", lambda: all("came with nothing pending: ap-south" in r.output() for r in waiting))
+        wait_until("the others see who came", lambda: all("ran with nothing pending: ap-south" in r.output() for r in waiting))
 
     def test_another_plan_fails_where_that_is_asked_for(self) -> None:
         site = self.site(m0001_users=USERS)
@@ -230,7 +230,7 @@ class Together(CliTest):
         site = self.site(True, m0001_a=fires.format("a"), m0002_b="CREATE SCHEMA app; SET search_path = app; " + fires.format("b"))
         run = site.alone()
         self.assertEqual(run.code, 0, run.err)
-        self.assertIn("2 steps", run.err)
+        self.assertIn("2 applied", run.err)
 
     def test_nobody_comes(self) -> None:
         run = syzygy(*self.site(m0001_users=USERS).migrate("eu-west", "--timeout", f"{3 * SLOWNESS}s"))
@@ -421,7 +421,7 @@ class Alone(CliTest):
         run = site.alone("--token-file", names[1])
         self.assertEqual(run.code, 77, run.err)
         self.assertNotIn("secret-", run.err + daemon.log())
-        self.assertIn(f"another token than {names[1]} holds", run.err)
+        self.assertIn(f"rejected the token in {names[1]}", run.err)
         self.assertEqual(site.alone("--token-file", names[0]).code, 0)
         self.assertEqual(site.alone("--token-file", names[0] + "-of-windows").code, 0)
 
@@ -451,7 +451,7 @@ class Exec(CliTest):
         daemon.kill()
         with open(go, "w"):
             pass
-        wait_until("it says what it waits for", lambda: "the daemon does not answer to hear how it ended" in runs.output())
+        wait_until("it says what it waits for", lambda: "the run has ended, but the daemon is not responding" in runs.output())
         runs.popen.send_signal(signal.SIGTERM)
         self.assertEqual(runs.wait(), 84, runs.output())
 

@@ -32,7 +32,7 @@ class Operators(CliTest):
             for change in (["adopt", "--at", "0001", "--dir", site.dir], ["repair", "0001"]):
                 refused = syzygy("history", *change, *looked)
                 self.assertEqual(refused.code, 65, refused.out + refused.err)
-                self.assertIn("A session still runs a step in", refused.err)
+                self.assertIn("A migration is still running in", refused.err)
             held.execute("COMMIT")
             self.assertEqual(applies.wait(), 0, site.said())
         self.assertNotIn("adopt", syzygy("history", "--database", site.database).out)
@@ -103,7 +103,7 @@ class Operators(CliTest):
         incarnation = seen["rounds"][0]["members"][0]["incarnation"]
         self.done(site, "leave", "--target", site.target, "--incarnation", incarnation, "--reason", "wrong image")
         self.assertEqual(run.wait(), 83, run.output())
-        self.assertIn("an operator took this process out", run.output())
+        self.assertIn("an operator removed this process", run.output())
         self.assertIn("wrong image", self.done(site, "history", "--target", site.target))
 
     def test_an_indeterminate_round_is_resolved(self) -> None:
@@ -142,7 +142,7 @@ class Operators(CliTest):
         other = self.site(True, m0001_users=USERS)
         wrong = self.operate(site, *resolve, "--database", other.database, "--as", "failed")
         self.assertEqual(wrong.code, 82, wrong.err)
-        self.assertIn("holds nothing of Syzygy's", wrong.err)
+        self.assertIn("has no Syzygy tables", wrong.err)
         self.assertEqual(other.alone().code, 0)
         wrong = self.operate(site, *resolve, "--database", other.database, "--as", "failed")
         self.assertEqual(wrong.code, 82, wrong.err)
@@ -195,7 +195,7 @@ class Operators(CliTest):
         watch.stop(signal.SIGINT)
         self.assertEqual(watch.wait(), 130)
         history = self.done(site, "history", "--target", site.target)
-        for words in ("eu-west is here", "us-east is here", "SUCCEEDED"):
+        for words in ("eu-west joined", "us-east joined", "SUCCEEDED"):
             self.assertIn(words, history)
         applied = json.loads(syzygy("history", "--database", site.database, "--output", "json").out)
         self.assertEqual([entry["id"] for entry in applied["history"]], ["0001"])

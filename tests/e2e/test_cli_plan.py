@@ -30,7 +30,7 @@ class PlanTest(CliTest):
         self.assertIn("as on an empty database (no --database), stage pre_deploy", done.out)
         self.assertIn("0001_users", done.out)
         self.assertIn("0003_other", done.out)
-        self.assertIn("held back 0002: post_deploy, inferred: drops column email of table users (", done.out)
+        self.assertIn("deferred 0002: post_deploy, inferred: drops column email of table users (", done.out)
         self.assertIn("0002_drop.sql:1:1)", done.out)
         self.assertNotIn("plan hash", done.out)
 
@@ -56,7 +56,7 @@ class PlanTest(CliTest):
                          [("0003", "down", "pre_deploy"), ("0002", "down", "post_deploy")])  # fmt: skip
         missing = syzygy("plan", site.dir, "--revert-to", "zero")
         self.assertEqual(missing.code, 65, missing.out)
-        self.assertIn("has no way back", missing.err)
+        self.assertIn("has no down migration", missing.err)
 
     def test_every_ambiguous_file_is_named_with_the_statements_of_each_side(self) -> None:
         mixed = "CREATE TABLE a (id int);\nCREATE TABLE b (id int);\nDROP TABLE users;\nALTER TABLE x DROP COLUMN y;\n"
@@ -71,7 +71,7 @@ class PlanTest(CliTest):
         self.assertEqual(done.code, 65, done.out)
         for says in ("0002_mixed.sql:1:1 creates table a, ", "0002_mixed.sql:2:1 creates table b (pre_deploy), and ", "0002_mixed.sql:3:1 drops table users, ",
                      "0002_mixed.sql:4:1 drops column y of table x (post_deploy)", "0003_fill.sql:1:1 updates rows of table users", "syzygy split ",
-                     "-- syzygy:stage pre_deploy", "below [stages.override]: \"0002\" = \"pre_deploy\"", "without --pre-deploy"):  # fmt: skip
+                     "-- syzygy:stage pre_deploy", "under [stages.override]: \"0002\" = \"pre_deploy\"", "without --pre-deploy"):  # fmt: skip
             self.assertIn(says, done.err)
         error = self.json(done)["error"]
         self.assertEqual((error["reason"], error["id"], error["line"]), ("STAGE_AMBIGUOUS", "0002", "3"))
@@ -98,7 +98,7 @@ class PlanTest(CliTest):
             file.write("[stages.override]\n" + line)
         misplaced = syzygy("--config", config, "plan", site.dir)
         self.assertEqual(misplaced.code, 2)
-        self.assertIn("stages_after belongs into the first line of syzygy.toml", misplaced.err)
+        self.assertIn("in syzygy.toml; move it to the first line", misplaced.err)
 
     def test_somebody_elses_migrations_have_a_fallback_as_a_group(self) -> None:
         site = self.site(m0001_users=USERS)
@@ -133,12 +133,12 @@ class PlanTest(CliTest):
     def test_bad_input(self) -> None:
         site = self.site(m0001_users=USERS)
         for arguments, code, says in (
-            ((), 2, "directory is missing"),
+            ((), 2, "no migrations directory was given"),
             (("/nowhere",), 65, "no such migrations directory"),
-            ((site.dir, "--pre-deploy", "--post-deploy"), 2, "exclude each other"),
+            ((site.dir, "--pre-deploy", "--post-deploy"), 2, "are mutually exclusive"),
             ((site.dir, "--since", "main"), 2, "git work tree"),
-            ((site.dir, "--since", "main", "--database", site.database), 2, "leave out"),
-            ((site.dir, "--to", "0009"), 65, "names no migration"),
+            ((site.dir, "--since", "main", "--database", site.database), 2, "--since and --database are mutually exclusive"),
+            ((site.dir, "--to", "0009"), 65, "is not a migration in the directory"),
             ((site.dir, "--database", "postgresql://127.0.0.1:1/x"), 66, "127.0.0.1"),
         ):
             with self.subTest(says):
@@ -200,7 +200,7 @@ class CheckTest(unittest.TestCase):
         self.assertEqual(done.code, 65, done.out + done.err)
         for text in says:
             self.assertIn(text, done.out)
-        self.assertIn("cannot ship in one pre-deploy, deploy, post-deploy", done.out)
+        self.assertIn("cannot ship in one release", done.out)
 
     def test_a_branch_that_ships(self) -> None:
         repository = self.repository(m0001_users=USERS)
@@ -223,10 +223,10 @@ class CheckTest(unittest.TestCase):
     def test_a_merged_file_that_changes_or_goes(self) -> None:
         repository = self.repository(m0001_users=USERS, m0002_other=OTHER)
         repository.branch(m0001_users=USERS + " ")
-        self.refused(repository, "0001_users.sql: this migration is on main already, and this branch changes it", "git checkout main -- ")
+        self.refused(repository, "0001_users.sql: this migration is already on main, and this branch changes it", "git checkout main -- ")
         os.rename(os.path.join(repository.dir, "0002_other.sql"), os.path.join(repository.dir, "0003_other.sql"))
         repository.commit()
-        self.refused(repository, "0002_other.sql: this migration is on main already, and this branch removes or renames it")
+        self.refused(repository, "0002_other.sql: this migration is already on main, and this branch removes or renames it")
 
     def test_a_repeatable_migration_may_change(self) -> None:
         repository = self.repository()
@@ -250,7 +250,7 @@ class CheckTest(unittest.TestCase):
         repository = self.repository(m0001_users=USERS)
         repository.branch(m0002_mine=OTHER)
         repository.merged_meanwhile(m0003_theirs="CREATE TABLE theirs (id int);")
-        self.refused(repository, "0002_mine.sql", "lies below 0003", "give it a number above")
+        self.refused(repository, "0002_mine.sql", "later migration 0003 is already applied", "give it a higher number")
 
     def test_a_pre_deploy_one_that_needs_a_post_deploy_one(self) -> None:
         repository = self.repository(m0001_users=USERS)
@@ -320,9 +320,9 @@ class CheckTest(unittest.TestCase):
         with open(os.path.join(scratch.path, "0001_a.sql"), "w") as file:
             file.write(USERS)
         for arguments, code, says in (
-            (("--base", "main"), 2, "directory is missing"),
-            ((repository.dir,), 2, "--base is missing"),
-            ((repository.dir, "--base", "no-such"), 2, "git knows no revision"),
+            (("--base", "main"), 2, "no migrations directory given"),
+            ((repository.dir,), 2, "--base is required"),
+            ((repository.dir, "--base", "no-such"), 2, "unknown git revision"),
             ((scratch.path, "--base", "main"), 2, "git work tree"),
             (("/nowhere", "--base", "main"), 65, "no such migrations directory"),
         ):

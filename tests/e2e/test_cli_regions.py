@@ -7,8 +7,10 @@ import json
 import os
 import signal
 import socket
+import sqlite3
 import subprocess
 import unittest
+from contextlib import closing
 from typing import List, Optional
 
 from tests.e2e.support.daemon import Daemon, get_json
@@ -31,9 +33,9 @@ class WaitTest(CliTest):
         pods = [site.start(*wait(site, "--pre-deploy"), name=f"pod{i}") for i in range(3)]
         everything = site.start(*wait(site), name="everything")
         for pod in pods:
-            wait_until("it says for whom", lambda p=pod: "waits for the first syzygy migrate" in p.output())
+            wait_until("it says for whom", lambda p=pod: "waiting for the first syzygy migrate" in p.output())
         self.assertEqual(site.alone("--to", "0001").code, 0)
-        wait_until("it says for what", lambda: "waits for 0002" in pods[0].output())
+        wait_until("it says for what", lambda: "waiting for 0002" in pods[0].output())
         self.assertTrue(pods[0].running())
         self.assertEqual(site.alone("--pre-deploy").code, 0)
         self.assertEqual([pod.wait(BOUND) for pod in pods], [0, 0, 0])
@@ -52,7 +54,7 @@ class WaitTest(CliTest):
     def test_without_a_daemon_it_looks_into_the_database_until_they_stand(self) -> None:
         site = self.site(**ALL)
         pod = site.start(*wait(site, "--database", site.database, daemon=nobody()), name="pod")
-        wait_until("it says so", lambda: "looking into the database" in pod.output())
+        wait_until("it says so", lambda: "checking the database instead" in pod.output())
         self.assertEqual(site.alone().code, 0)
         self.assertEqual(pod.wait(BOUND), 0, pod.output())
 
@@ -71,15 +73,16 @@ class WaitTest(CliTest):
         fails = site.start(*wait(site, "--on-failure", "fail"), name="fails")
         self.assertEqual(syzygy(*site.migrate("eu-west", quorum=1)).code, 80)
         self.assertEqual(fails.wait(BOUND), 80, fails.output())
-        wait_until("the other waits for the next attempt", lambda: "waits for the next attempt" in waits.output())
-        site.write(m0002_bad="CREATE TABLE lost (id int);")
+        wait_until("the other waits for the next attempt", lambda: "waiting for the next attempt" in waits.output())
+        with closing(sqlite3.connect(site.path("target.db"))) as database:  # a changed file would not match the waiting image
+            database.execute("CREATE TABLE lost (id int)")
         self.assertEqual(site.alone().code, 0)
         self.assertEqual(waits.wait(BOUND), 0, waits.output())
 
     def test_who_gives_up_says_what_it_waited_for(self) -> None:
         site = self.site(**ALL)
         nobody_came = syzygy(*wait(site, "--timeout", "300ms"))
-        self.assertEqual((nobody_came.code, "no syzygy migrate came" in nobody_came.err), (81, True), nobody_came.err)
+        self.assertEqual((nobody_came.code, "no syzygy migrate has run" in nobody_came.err), (81, True), nobody_came.err)
         site.start(*site.migrate("eu-west"), name="eu")
         site.until("1 of 3")
         gathers = syzygy(*wait(site, "--timeout", "1s"))
@@ -130,7 +133,7 @@ class WaitTest(CliTest):
         old = syzygy("wait", *target, "--plan-hash", "build-7")
         self.assertEqual((old.code, "newer than this image: it has build-8" in old.err), (0, True), old.err)
         never = syzygy("wait", *target, "--plan-hash", "build-9", "--timeout", "300ms")
-        self.assertEqual((never.code, "build-9 does not stand" in never.err), (81, True), never.err)
+        self.assertEqual((never.code, "build-9 is pending" in never.err), (81, True), never.err)
 
 
 class Gated(CliTest):
@@ -170,9 +173,9 @@ class VoteTest(Gated):
         for party in PARTIES:  # no quorum is needed for what old code survives
             self.assertEqual(syzygy(*site.migrate(party, "--pre-deploy", quorum=1)).code, 0)
         first = syzygy(*self.vote(site, "eu-west"))
-        self.assertEqual((first.code, "voted, 1 of 3: eu-west is through" in first.err), (0, True), first.err)
+        self.assertEqual((first.code, "voted, 1 of 3: eu-west has voted" in first.err), (0, True), first.err)
         second = syzygy(*self.vote(site, "us-east"))
-        self.assertEqual((second.code, "voted, 2 of 3: eu-west and us-east are through" in second.err), (0, True), second.err)
+        self.assertEqual((second.code, "voted, 2 of 3: eu-west and us-east have voted" in second.err), (0, True), second.err)
         self.daemon.kill()  # votes survive that
         self.daemon.start()
         last = syzygy(*self.vote(site, "ap-south"))
@@ -205,7 +208,9 @@ class VoteTest(Gated):
         self.assertEqual((nameless.code, "--release" in nameless.err), (2, True), nameless.err)
         early = syzygy(*self.vote(site, "eu-west", "--timeout", "1s", quorum=1))
         self.assertEqual(early.code, 86, early.err)
-        self.assertIn("The vote stands", early.err)
+        self.assertIn("The vote is kept", early.err)
+        self.assertRegex(early.err, rf"Finish the rollout in eu-west\.\n[^\n]*: syzygy presence --target {site.target} ")
+        self.assertNotIn("--open", early.err)
         last = site.start(*self.vote(site, "eu-west", "--hold", "1s", quorum=1), name="last")
         site.until("gate")
         self.assertIn("v1", self.presence(site).out)
@@ -213,7 +218,7 @@ class VoteTest(Gated):
         self.assertEqual(old.popen.returncode, 0)
         self.assertEqual(last.wait(BOUND), 0, last.output())
         late = self.up(site, "eu-west", "v1", "--start-within", "1s")
-        wait_until("an old release is told", lambda: "newer than release v1" in late.output())
+        wait_until("an old release is told", lambda: "incompatible with the schema" in late.output())
         new.stop(signal.SIGTERM)
 
     def test_an_unattended_run_waits_for_a_confirmation_until_a_previous_release_has_reported(self) -> None:
@@ -279,7 +284,9 @@ class SidecarTest(Gated):
                     file.write(str(application.popen.pid))
                 wait_until("it has its name", lambda: named(application.popen.pid) == "orders-server")  # a moment after exec
                 os.kill(sidecar.popen.pid, signal.SIGTERM)
-                wait_until("it stays for the end", lambda: "still runs" in sidecar.output() or not sidecar.running())
+                wait_until(
+                    "it stays for the end", lambda: "waiting for the application to exit" in sidecar.output() or not sidecar.running()
+                )
                 self.assertEqual(self.running(site), ["eu-west v1 1"], sidecar.output())
                 application.stop(signal.SIGKILL)
                 self.assertEqual(sidecar.wait(BOUND), 0, sidecar.output())
@@ -315,14 +322,16 @@ class SidecarTest(Gated):
         sidecar = self.start(site)
         wait_until("it is reported", lambda: self.running(site) == ["eu-west v1 1"])
         live = self.presence(site, "confirm-gone", "eu-west", "--reason", "looked")
-        self.assertEqual((live.code, "it runs" in live.err), (82, True), live.err)
+        self.assertEqual((live.code, "so it may be running" in live.err), (82, True), live.err)
         self.assertEqual(self.presence(site, "gate").code, 2)
         self.assertEqual(self.presence(site, "gate", "--mode", "warn").code, 2, "without a reason")
         warn = self.presence(site, "gate", "--mode", "warn", "--reason", "first week")
-        self.assertIn("warn: what it would hold back is said, and passes (first week)", warn.out)
+        self.assertIn("warn: old code is reported, but does not block migrations (first week)", warn.out)
         self.assertEqual(self.presence(site, "gate", "--mode", "enforce", "--reason", "settled").code, 0)
-        exempt = self.presence(site, "exempt", "ap-south", "--for", "1h", "--reason", "no pods there")
-        self.assertIn("ap-south need not report until", exempt.out)
+        unknown = self.presence(site, "exempt", "ap-south", "--for", "1h", "--reason", "no pods there")
+        self.assertEqual((unknown.code, "--new-name" in unknown.err), (2, True), unknown.err)
+        exempt = self.presence(site, "exempt", "ap-south", "--new-name", "--for", "1h", "--reason", "no pods there")
+        self.assertIn("ap-south is exempt from reporting until", exempt.out)
         self.assertNotIn("ap-south", self.presence(site, "exempt", "ap-south", "--end", "--reason", "pods there").out)
         sidecar.stop(signal.SIGKILL)
         self.assertEqual(self.presence(site, "forget", "eu-west", "--reason", "a mistake").code, 0)

@@ -725,7 +725,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users ALTER COLUMN id TYPE bigint;", "ADD PRIMARY KEY USING INDEX"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
             ("UPDATE users SET age = 1;", "--stage pre_deploy or --stage post_deploy"),
-            ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "both name table users"),
+            ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "both use table users"),
         ):  # fmt: skip
             with self.subTest(change):
                 site = self.site(m0001_base=BASE, m0002_change=change)
@@ -739,7 +739,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         site = self.site(m0001_base=BASE, m0002_change="ALTER TABLE users ADD COLUMN code text NOT NULL UNIQUE;")
         done = self.split(site, "--default", "code='x'")
         self.assertEqual(done.code, 65, done.err)
-        self.assertIn("fails at the second row", done.err)
+        self.assertIn("fails on the second row", done.err)
 
     def test_comments_and_formatting_stay_byte_for_byte(self) -> None:
         drop = "/* nobody reads it */ ALTER  TABLE users\n    DROP COLUMN note; -- really\n"
@@ -794,7 +794,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         self.applies(site)
         done = self.split(site, "--database", site.database)
         self.assertEqual(done.code, 65, done.err)
-        self.assertIn("is applied in that database already", done.err)
+        self.assertIn("is already applied in that database", done.err)
 
     def test_the_catalogue_says_what_the_files_do_not(self) -> None:
         site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE)
@@ -802,7 +802,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         alone = self.site(m0002_change="ALTER TABLE users RENAME COLUMN name TO full_name;\n")
         refused = self.split(alone, "--bridge-renames")
         self.assertEqual(refused.code, 65, refused.err)
-        self.assertIn("give --database", refused.err)
+        self.assertIn("pass --database", refused.err)
         done = self.split(alone, "--bridge-renames", "--database", site.database)
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("ADD COLUMN full_name text", self.text(alone, "0002_change.sql"))
@@ -823,9 +823,9 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
 
     def test_bad_input(self) -> None:
         site = self.site(m0001_base=BASE, m0002_change="SELECT 1;")
-        for arguments, says in (((), "file is missing"), (("--finish", "/nowhere"), "is no directory"), (("/nowhere.sql",), "is not there"), ((site.dir,), "is a directory"),
-                                ((os.path.join(site.dir, "0002_change.sql"), "--check", "--diff"), "exclude each other"),
-                                ((os.path.join(site.dir, "0002_change.sql"), "--default", "a="), "gives no expression")):  # fmt: skip
+        for arguments, says in (((), "no migration file given"), (("--finish", "/nowhere"), "is not a directory"), (("/nowhere.sql",), "does not exist"), ((site.dir,), "is a directory"),
+                                ((os.path.join(site.dir, "0002_change.sql"), "--check", "--diff"), "cannot be used together"),
+                                ((os.path.join(site.dir, "0002_change.sql"), "--default", "a="), "has no expression")):  # fmt: skip
             with self.subTest(says):
                 done = syzygy("split", *arguments)
                 self.assertEqual(done.code, 2, done.err)
@@ -1028,18 +1028,18 @@ class SqliteTest(SplitCase):
         gone = REBUILD.format("id INTEGER PRIMARY KEY, name text NOT NULL, age int, note text DEFAULT '-' NOT NULL", "id, name, age, note")
         for change, arguments, says in (
             ("ALTER TABLE users ADD COLUMN phone text NOT NULL;", (), "--default phone="),
-            ("ALTER TABLE users ADD COLUMN phone text NOT NULL;", ("--default", "phone=random()"), "only with a constant"),
+            ("ALTER TABLE users ADD COLUMN phone text NOT NULL;", ("--default", "phone=random()"), "only a constant default"),
             ("ALTER TABLE users ADD COLUMN at text DEFAULT CURRENT_TIMESTAMP;", (), "UPDATE users SET at = CURRENT_TIMESTAMP WHERE at IS NULL"),
-            ("ALTER TABLE users ADD COLUMN at text DEFAULT (hex(randomblob(8)));", (), "only with a constant"),
+            ("ALTER TABLE users ADD COLUMN at text DEFAULT (hex(randomblob(8)));", (), "only a constant default"),
             ("ALTER TABLE users DROP COLUMN email;", (), "NOT NULL without a default"),
             ("ALTER TABLE users RENAME COLUMN name TO full_name;", ("--bridge-renames",), "expand, contract"),
             ("ALTER TABLE users RENAME TO people;", (), "keep the name"),
             ("CREATE UNIQUE INDEX one_email ON users (email);", (), "--stage pre_deploy or --stage post_deploy"),
             (both, (), "rebuild twice"),
             (gone, (), "NOT NULL without a default"),
-            (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "Say its stage: --stage pre_deploy or --stage post_deploy"),
+            (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "Pass --stage pre_deploy or --stage post_deploy"),
             ("UPDATE users SET age = 1;", (), "--stage pre_deploy or --stage post_deploy"),
-            ("-- syzygy:no-transaction\nCREATE TABLE other (id int);\nDROP TABLE customers;\n", (), "outside a transaction cannot be taken apart"),
+            ("-- syzygy:no-transaction\nCREATE TABLE other (id int);\nDROP TABLE customers;\n", (), "outside a transaction cannot be split"),
         ):  # fmt: skip
             with self.subTest(change):
                 site = self.site(m0001_base=SQLITE_BASE, m0002_change=change)
@@ -1053,7 +1053,7 @@ class SqliteTest(SplitCase):
         site = self.site(m0001_base=SQLITE_BASE, m0002_change="ALTER TABLE users ADD COLUMN phone text NOT NULL;")
         done = self.split(site, "--default=-1")
         self.assertEqual(done.code, 0, done.err)
-        self.assertIn("the default -1 of column phone of table users stays", done.err)
+        self.assertIn("the default -1 of column phone of table users is kept", done.err)
         self.assertIn("ADD COLUMN phone text NOT NULL DEFAULT -1;", self.text(site, "0002_change.sql"))
         self.assertEqual(halves(site), ["0001_base.sql", "0002_change.sql"])
 

@@ -131,7 +131,7 @@ class DocsTest(unittest.TestCase):
         said, _ = run.communicate(timeout=BOUND)
         self.assertEqual(run.returncode, 0, said)
         self.assertEqual(said.count("applied 0001_users"), 1, said)
-        self.assertEqual(said.count("1 step\n"), 3, said)
+        self.assertEqual(said.count("syzygy: 1 applied"), 3, said)
         self.assertRegex(said, r"up    0001 ")
 
     def test_the_readme_shows_what_split_writes(self) -> None:

@@ -27,7 +27,7 @@ def typed(command: str) -> Ended:
     with tempfile.TemporaryDirectory() as path:
         os.symlink(os.environ["SYZYGY"], os.path.join(path, "syzygy"))
         done = subprocess.run(
-            ["bash", "-c", command],
+            ["bash", "-c", command.replace('--reason "..."', '--reason "a test"')],  # the placeholder itself is refused
             capture_output=True,
             text=True,
             timeout=BOUND,
@@ -63,7 +63,7 @@ class OnCall(CliTest):
         excuse = ("--for", "2h", "--reason", "region down", "--daemon", self.daemon.grpc)
         run = syzygy("target", "excuse", site.target, "ap-suoth", *excuse)
         self.assertEqual(run.code, 2, run)
-        self.assertIn("ap-south did", run.err)
+        self.assertIn("the closest name is ap-south", run.err)
         self.assertIn("--new-name", run.err)
         self.assertIn("2 of 3 here", site.status())
         self.assertNotIn("more", self.tables(site))
@@ -75,7 +75,7 @@ class OnCall(CliTest):
             with self.subTest(screen):
                 site = self.two_wait()
                 said = site.status() if screen == "status" else syzygy("doctor", "--target", site.target, "--daemon", self.daemon.grpc).out
-                self.assertIn("Waits for ap-south, which was in the last round and has not come. Gives up at ", said)
+                self.assertIn("Waiting for ap-south. Times out at ", said)
                 command = re.search(r"(syzygy target excuse [^#\n]*)", said)
                 assert command is not None, said
                 run = typed(command[1])
@@ -85,7 +85,7 @@ class OnCall(CliTest):
     def test_the_pipelines_log_says_it_too(self) -> None:
         site = self.two_wait()
         run = next(run for name, run in site.runs.items() if name.startswith("waits-"))
-        wait_until("the log says why", lambda: "Waits for ap-south" in run.output(), BOUND)
+        wait_until("the log says why", lambda: "Waiting for ap-south" in run.output(), BOUND)
         self.assertEqual(typed(advised(run.output())[0]).code, 0, run.output())
         self.finished(site)
 
@@ -97,7 +97,7 @@ class OnCall(CliTest):
             with self.subTest(statement), contextlib.closing(self.postgres.connect(site.database.rsplit("/", 1)[1])) as forgotten:
                 forgotten.execute("BEGIN; INSERT INTO session VALUES (1)")
                 run = site.start(*site.migrate("eu-west", quorum=1), name="waits-eu-west")
-                cause = f"eu-west applies 0002_more (1 of 1) and waits for a lock that session {forgotten.info.backend_pid} "
+                cause = f"eu-west is applying 0002_more (1 of 1) and is waiting for a lock held by session {forgotten.info.backend_pid} "
                 site.until(cause)
                 self.assertIn(cause, syzygy("doctor", "--target", site.target, "--daemon", self.daemon.grpc).out)
                 command = wait_until("the log says what to type", lambda: re.findall(r": (psql .*)\n", run.output()))[0]
@@ -121,7 +121,7 @@ class OnCall(CliTest):
         self.assertEqual(site.alone("--pre-deploy").code, 0)
         self.assertIn("ap-south and us-east are missing", syzygy(*site.migrate("eu-west", "--post-deploy", "--vote")).err)
         self.assertEqual(syzygy(*site.migrate("us-east", "--pre-deploy", quorum=1)).code, 0)
-        self.assertRegex(site.status(), r"Waits for ap-south, us-east, which have not come\. Gives up at \d{4}-\d\d-\d\d \d\d:\d\d UTC")
+        self.assertRegex(site.status(), r"Waiting for votes from ap-south, us-east\. Times out at \d{4}-\d\d-\d\d \d\d:\d\d UTC")
 
     def test_watching_everything_shows_the_present_at_once(self) -> None:
         site = self.two_wait()
@@ -139,14 +139,14 @@ class OnCall(CliTest):
         site = Site(daemon)
         self.addCleanup(site.close)
         lost = site.start("exec", *site.common("ap-south", 1), "--plan-hash", "v1", "--", "sleep", "300", name="lost")
-        site.until("ap-south applies")
+        site.until("ap-south is applying")
         lost.stop(signal.SIGKILL)
         found = site.start("exec", *site.common("us-east", 1), "--plan-hash", "v1", "--", "true", name="found")
         self.assertEqual(found.wait(BOUND), 84, site.said())
         said = syzygy("doctor", "--daemon", daemon.grpc)
         self.assertEqual(said.code, 1, said)
         for text in (said.out, site.status(), found.output()):
-            self.assertIn("Nobody knows how the run by ap-south (host ", text)
+            self.assertIn("The outcome of the run by ap-south (host ", text)
         command = re.search(r"(syzygy resolve [^#\n]*)", said.out)
         assert command is not None, said
         resolved = typed(command[1])
@@ -201,9 +201,9 @@ class Secrets(unittest.TestCase):
         self.renew(5)
         for address in (self.daemon.http, self.daemon.grpc):
             wait_until(f"{address} serves the new one", lambda: self.served(address) == self.file(), BOUND)
-        wait_until("the log warns of its end", lambda: "ends soon" in self.daemon.log(), BOUND)
+        wait_until("the log warns of its end", lambda: "expires soon" in self.daemon.log(), BOUND)
         run = syzygy("doctor", "--daemon", self.daemon.grpc, "--ca-file", self.cert, "--token-file", self.token, "--output", "json")
-        ends = [finding for finding in json.loads(run.out)["findings"] if "its certificate ends on" in finding["cause"]]
+        ends = [finding for finding in json.loads(run.out)["findings"] if "its certificate expires on" in finding["cause"]]
         self.assertEqual(len(ends), 1, run)
 
     def test_what_the_alerts_ask_for_is_served(self) -> None:
@@ -222,7 +222,7 @@ class Secrets(unittest.TestCase):
         with open(self.key, "w", encoding="utf-8") as file:
             file.write("no key\n")
         self.daemon.process.popen.send_signal(signal.SIGHUP)
-        wait_until("it says so", lambda: "stay as they were" in self.daemon.log(), BOUND)
+        wait_until("it says so", lambda: "keeping the previous certificate" in self.daemon.log(), BOUND)
         self.assertEqual(self.served(self.daemon.http), before)
 
     def test_two_tokens_are_valid_while_one_replaces_the_other(self) -> None:

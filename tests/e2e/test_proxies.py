@@ -106,9 +106,9 @@ class Notifications(Case):
         self.assertNotIn("Proxy-Authorization", webhook.posted[0].headers)
 
         run = self.send_test(receiver.replace("hooks.invalid/", "other.invalid/"), HTTPS_PROXY=address)
-        self.assertIn("certificate is not accepted", run.out)
+        self.assertIn("certificate verification failed", run.out)
         run = self.send_test(receiver, HTTPS_PROXY=address.replace("open", "shut"))
-        self.assertIn(f"the proxy answers 407 to CONNECT (through the proxy {proxy.place})", run.out)
+        self.assertIn(f"the proxy returned 407 for CONNECT (through the proxy {proxy.place})", run.out)
         self.assertNotIn("sesame", run.out + run.err)
         self.assertEqual(len(webhook.posted), 1)
 
@@ -126,11 +126,11 @@ class Notifications(Case):
         interim = b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n"
         missing = b"HTTP/1.1 404 Not Found\r\n"
         for reply, said in (
-            (interim + OK, "took the message"),
-            (interim + missing + b"Content-Length: 17\r\n\r\nchannel_not_found", "it answers 404: channel_not_found"),
-            (missing + b"Transfer-Encoding: chunked\r\n\r\n3\r\nno_\r\n4\r\nteam\r\n0\r\n\r\n", "it answers 404: no_team"),
-            (missing + b"\r\nCannot POST /in/sesame", "it answers 404: Cannot POST /in/***"),
-            (missing + b"Content-Length: 99999999\r\n\r\n" + b"x" * 8000, "it answers 404: " + "x" * 200),
+            (interim + OK, "delivered"),
+            (interim + missing + b"Content-Length: 17\r\n\r\nchannel_not_found", "HTTP 404: channel_not_found"),
+            (missing + b"Transfer-Encoding: chunked\r\n\r\n3\r\nno_\r\n4\r\nteam\r\n0\r\n\r\n", "HTTP 404: no_team"),
+            (missing + b"\r\nCannot POST /in/sesame", "HTTP 404: Cannot POST /in/***"),
+            (missing + b"Content-Length: 99999999\r\n\r\n" + b"x" * 8000, "HTTP 404: " + "x" * 200),
         ):
             with self.subTest(said=said):
                 webhook = self.closing(Webhook(lambda n, reply=reply: reply))

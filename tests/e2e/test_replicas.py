@@ -208,11 +208,11 @@ class Replicas:
         wait_until("the daemon that runs lets the target be", lambda: "FROZEN" in site.status(), BOUND)
         joined = syzygy(*site.migrate("us-east", "--connect-timeout", "3s"))
         self.assertEqual(joined.code, 69, joined.err)
-        self.assertIn("run the newer syzygyd that wrote it", joined.err)
+        self.assertIn("upgrade this daemon to the version that wrote it", joined.err)
         log = os.path.join(site.scratch.path, "older.log")
         older = Process([os.environ["SYZYGYD"], "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--store", store.url], log)
         self.assertEqual(older.wait(BOUND), 65, older.output())
-        self.assertIn("has version 7, this program reads up to 6; run the newer syzygyd that wrote it", older.output())
+        self.assertIn("has version 7, but this daemon reads up to 6; upgrade this daemon to the version that wrote it", older.output())
 
     def fresh_store(self) -> Any:
         store = self.make_store()

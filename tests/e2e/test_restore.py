@@ -37,7 +37,7 @@ HELD = (
     f"{STAGE}INSERT INTO ledger VALUES ('2');\nDO $$ BEGIN WHILE EXISTS (SELECT FROM held) LOOP PERFORM pg_sleep(0.05); END LOOP; END $$;"
 )
 LAST = STAGE + "INSERT INTO ledger VALUES ('3');"
-WENT_BACK = "the daemon's store went back in time, or began anew"
+WENT_BACK = "the daemon's store was restored or reset"
 
 
 class Case(unittest.TestCase):
@@ -152,7 +152,7 @@ class EmbeddedStore(Case):
         tool = ["--plan-hash", "build-1", "--", "sh", "-c", f"while ! test -e {go}; do sleep 0.1; done"]
         for party in PARTIES:
             site.start("exec", *site.common(party), *tool, name=party)
-        site.until("applies")
+        site.until("is applying")
         copy = site.path("copy")
         daemon.copy_store(copy)
         with open(go, "w", encoding="utf-8"):
@@ -180,13 +180,13 @@ class EmbeddedStore(Case):
         site, looked = self.cut_off()
         self.start(site, *PARTIES)
         self.assertEqual(self.codes(site), [84] * len(PARTIES), site.said())
-        self.assertIn("step 0002 runs outside a transaction; it was begun by round", site.status())
+        self.assertIn("step 0002 runs outside a transaction and may be partly applied (started by round", site.status())
         self.assertEqual(self.ledger(site), ["1", "2"])
         self.clean_up(site)
         resolved = syzygy("resolve", "--target", site.target, *looked, "--as", "failed", "--attest-stopped", "--daemon", site.daemon.grpc)
         self.assertEqual(resolved.code, 0, resolved.err)
-        self.assertIn("step 0002 is not in the history, and will be done again", resolved.err)
-        self.assertIn("told once that it failed", resolved.err)
+        self.assertIn("step 0002 is not in the history, and will run again", resolved.err)
+        self.assertIn("receives this failure once", resolved.err)
         self.assertEqual(syzygy(*site.migrate("eu-west")).code, 80, "it is told")
         again = syzygy(*site.migrate("eu-west", quorum=1))
         self.assertEqual(again.code, 0, again.err)
@@ -202,7 +202,7 @@ class EmbeddedStore(Case):
         self.clean_up(site)
         repaired = syzygy("history", "repair", "0002", *looked)
         self.assertEqual(repaired.code, 0, repaired.err)
-        self.assertIn("repaired 0002, which round", repaired.out)
+        self.assertIn("repaired 0002, which was interrupted in round", repaired.out)
         nothing = syzygy("history", "repair", "0002", *looked)
         self.assertEqual(nothing.code, 65, nothing.err)
         self.assertIn("there is nothing to repair", nothing.err)
@@ -222,10 +222,10 @@ class EmbeddedStore(Case):
         site.daemon = self.daemon()
         site.write(m0004_more=STAGE + "INSERT INTO ledger VALUES ('4');")
         site.start(*site.migrate("eu-west", quorum=1), name="eu-west")
-        site.until("RESYNCHRONISES until")
+        site.until("RESYNCHRONISING until")
         status = site.status()
-        self.assertIn("the target holds token", status)
-        self.assertIn("Nothing is granted until then", status)
+        self.assertIn("the database has token", status)
+        self.assertIn("Elections are paused", status)
         self.assertEqual(self.codes(site)[-1], 0, site.said())
         self.assertEqual(self.ledger(site), ["1", "2", "3", "4"])
 

@@ -149,7 +149,7 @@ class RowData(unittest.TestCase):
         run = syzygy("exec", *site.common("eu-west", 1), "--plan-hash", "v1", "--", "sh", "-c", script)
         self.assertEqual(run.code, 3, run)
         self.assertIn(MARKER, run.out)
-        self.assert_contained(site.target, "sh ended with code 3")
+        self.assert_contained(site.target, "sh exited with code 3")
 
 
 if __name__ == "__main__":

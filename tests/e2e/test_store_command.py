@@ -71,8 +71,8 @@ class StoreCommand(unittest.TestCase):
                 self.assertRegex(about["round trip"]["text"], r"commit [\d.]+ ms, load [\d.]+ ms")
                 self.assertEqual(about["clock"]["verdict"], "good")
                 if not url.startswith("sqlite"):
-                    self.assertIn("another daemon hears of a commit", about["hints"]["text"])
-                    self.assertEqual(about["users"]["text"], "0 at this moment")
+                    self.assertIn("other daemons are notified", about["hints"]["text"])
+                    self.assertEqual(about["users"]["text"], "0 connected")
                 # This PostgreSQL is a test's: it does not fsync, and that is bad.
                 self.assertEqual((code, told["verdict"]), (1, "bad") if url.startswith("postgres") else (0, "good"))
                 text = store("check", "--store", url)
@@ -89,13 +89,13 @@ class StoreCommand(unittest.TestCase):
                     self.assertIn("in use by process", done.err)
                     continue
                 _, told = self.check(url)
-                self.assertIn({"verdict": "good", "about": "users", "text": "1 at this moment: a syzygyd on 127.0.0.1"}, told["findings"])
+                self.assertIn({"verdict": "good", "about": "users", "text": "1 connected: a syzygyd on 127.0.0.1"}, told["findings"])
 
     def test_check_names_what_is_wrong(self) -> None:
         cases = {
             "redis://127.0.0.1:1/": (69, "127.0.0.1:1"),
             "postgresql://postgres:topsecret@127.0.0.1:1/postgres": (69, "127.0.0.1:1"),
-            "memcached://cache": (2, "memcached: is not known"),
+            "memcached://cache": (2, "memcached: is not supported"),
         }
         for url, (code, text) in cases.items():
             with self.subTest(url):
@@ -147,7 +147,7 @@ class StoreCommand(unittest.TestCase):
                 ["sh", "-c", typed], capture_output=True, text=True, timeout=BOUND, env={**os.environ, "SYZYGY_STORE": old}
             )
             self.assertEqual(back.returncode, 0, f"{command}: {back.stderr}")
-            self.assertIn("may be used again", back.stdout)
+            self.assertIn("Reopened", back.stdout)
 
     def test_migrate_refuses_what_would_lose_something(self) -> None:
         sqlite, redis, postgres = self.urls()
@@ -164,7 +164,7 @@ class StoreCommand(unittest.TestCase):
         other.process.stop(15)
         full = store("migrate", "--from", redis, "--to", postgres)
         self.assertEqual(full.code, 69, full.err)
-        self.assertIn("holds 1 records of its own", full.err)
+        self.assertIn("is not empty: it has 1 records", full.err)
         same = store("migrate", "--from", redis, "--to", redis.replace("127.0.0.1", "localhost"))
         self.assertEqual(same.code, 2, same.err)
         self.assertIn("the same store", same.err)
@@ -181,7 +181,7 @@ class StoreCommand(unittest.TestCase):
         daemon.process.stop(15)
         killed = store("migrate", "--from", redis, "--to", sqlite, env={"SYZYGY_KILL_AT": "store_migrate.copied:7"})
         self.assertEqual(killed.code, -9)
-        for url, text in ((sqlite, "only half there"), (redis, "is being moved to")):
+        for url, text in ((sqlite, "is incomplete"), (redis, "is being moved to")):
             log = os.path.join(self.scratch.path, "refused.log")
             refused = Process([os.environ["SYZYGYD"], "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--store", url], log)
             self.assertEqual(refused.wait(BOUND), 69)

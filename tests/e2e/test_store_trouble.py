@@ -103,7 +103,9 @@ class Trouble:
             wait_until("who waits blames the store", lambda: "the daemon is up, but the store cannot be reached" in waiting.output())
             doctor = self.doctor()
             self.assertNotEqual(doctor.code, 0)
-            self.assertRegex(doctor.out + doctor.err, "it answers, but not its store: .*" + self.unanswered + "|no answer in time")
+            self.assertRegex(
+                doctor.out + doctor.err, "the daemon is up, but its store is unavailable: .*" + self.unanswered + "|no answer in time"
+            )
             self.assertTrue(self.site.runs[f"{PARTIES[0]}-0"].running(), "who waits goes on waiting")
         finally:
             for process in reversed(stopped):
@@ -119,14 +121,14 @@ class Trouble:
         wait_until("the daemon is not ready", lambda: get(self.daemon, "/readyz")[0] == 503, BOUND)
         self.assertRegex(get(self.daemon, "/readyz")[1], self.refusing)
         status = ("status", "--target", self.site.target, "--daemon", self.daemon.grpc)
-        wait_until("status warns", lambda: "until its store serves again" in syzygy(*status).err)
+        wait_until("status warns", lambda: "until the daemon's store recovers" in syzygy(*status).err)
         self.assertTrue(self.site.runs[f"{PARTIES[0]}-0"].running(), "who waits goes on waiting")
         self.refuse_writes(False)
         self.all_goes_on()
 
 
 class RedisInTrouble(Trouble, unittest.TestCase):
-    unanswered = "does not answer"
+    unanswered = "is not responding"
     refusing = "min-replicas-to-write"
 
     def make(self) -> None:
@@ -156,7 +158,7 @@ class RedisInTrouble(Trouble, unittest.TestCase):
 
 class PostgresInTrouble(Trouble, unittest.TestCase):
     unanswered = "cannot be reached"
-    refusing = "takes no writes|The store must be written to"
+    refusing = "does not accept writes|is set to read-only|The store must be writable"
 
     def make(self) -> None:
         self.store = Postgres()
@@ -212,7 +214,7 @@ class PostgresInTrouble(Trouble, unittest.TestCase):
         """A daemon that runs does not make another one in its place; one that starts does, and what waits gathers anew."""
         with self.store.connect("postgres") as connection:
             connection.execute("DROP SCHEMA syzygy CASCADE")
-        self.until_not_ready("The store is gone")
+        self.until_not_ready("The store's schema is missing")
         self.daemon.kill()
         self.daemon.start()
         self.all_goes_on()

@@ -82,7 +82,7 @@ class Identities(Scratch):
         self.assertIn("billing", run(operator, "status").out)
         refused = run(party, "sever", "--target", "orders-a", "--reason", "x")
         self.assertEqual(refused.code, 77, refused)
-        self.assertIn("eu-west (role party, targets orders-*) may not sever: that takes the role operator", refused.err)
+        self.assertIn("eu-west (role party, targets orders-*) may not sever a round: this requires the role operator", refused.err)
         foreign = run(party, "status", "--target", "billing")
         self.assertEqual(foreign.code, 77, foreign)
         self.assertIn("billing", foreign.err)
@@ -354,7 +354,7 @@ class Audit(Scratch):
         daemon.start()
         broken = run(admin, "audit", "--verify")
         self.assertEqual(broken.code, 1, broken)
-        self.assertIn("entry 3 comes after entry 1", broken.out)
+        self.assertIn("entry 3 follows entry 1", broken.out)
 
     def test_a_broken_glass_is_told_by_the_next_join(self) -> None:
         daemon = self.serve()
@@ -476,7 +476,7 @@ class Notifications(Scratch):
         self.addCleanup(run.wait)
         self.addCleanup(run.kill)
         wait_until("it is told", lambda: receiver.messages)
-        self.assertIn("*orders* waits: Waits for ", receiver.bodies()[0]["text"])
+        self.assertIn("*orders* is waiting: Waiting for ", receiver.bodies()[0]["text"])
 
     def test_three_daemons_on_one_store_send_once(self) -> None:
         redis = Redis()
@@ -506,11 +506,11 @@ class Notifications(Scratch):
         self.assertEqual(receiver.bodies()[0]["kind"], "test")
         run = syzygyd("notify", "--test", "--config", self.write("b.toml", f'[[notify]]\nurl = "{receiver.url}"\n'))
         self.assertEqual(run.code, 1, run)
-        self.assertIn("certificate is not accepted", run.out)
+        self.assertIn("certificate verification failed", run.out)
         self.assertEqual(len(receiver.messages), 1)
 
     def test_what_answers_otherwise_is_told(self) -> None:
-        answers = (b"\0 no http\r\n\r\n", "what it answers is not HTTP"), (b"", "it hung up without an answer")
+        answers = (b"\0 no http\r\n\r\n", "the response is not HTTP"), (b"", "the connection was closed without a response")
         for answer, told in answers:
             with self.subTest(told=told), socket.create_server(("127.0.0.1", 0)) as server:
 
@@ -572,7 +572,7 @@ class Documented(Scratch):
 
     def test_audit(self) -> None:
         said = self.typed("\n".join(re.findall(r"```\n(.*?)```", self.section("The audit log"), re.DOTALL)))
-        self.assertIn("The audit log is whole: 2 entries", said)
+        self.assertIn("The audit log is intact: 2 entries", said)
 
     def test_notifications(self) -> None:
         section = self.section("Notifications")
@@ -584,7 +584,7 @@ class Documented(Scratch):
         self.write("here/syzygyd.toml", re.sub(r'"https://[^"]*"', f'"{receiver.url}"', config))
         (command,) = re.findall(r"```\n(syzygyd notify.*?)```", section, re.DOTALL)
         said = self.typed("sleep 60 &\n" + command)
-        self.assertEqual(said.count("took the message"), 2, said)
+        self.assertEqual(said.count(": delivered"), 2, said)
         self.assertEqual(len(receiver.messages), 2)
 
 

@@ -180,7 +180,7 @@ class Together(CliTest):
     def adopt(self, site: Site) -> Ended:
         adopted = syzygy("history", "adopt", "--target", site.target, "--database", site.database, "--dir", site.dir)
         self.assertEqual(adopted.code, 0, adopted.err)
-        self.assertIn("kept together with ours", adopted.out)
+        self.assertIn("will keep that table up to date", adopted.out)
         return adopted
 
     def migrated(self, site: Site, *more: str) -> str:
@@ -202,7 +202,7 @@ class Together(CliTest):
         tool.up()
         for number in (3, 4):
             tool.write(number, f"CREATE TABLE t{number} (x int)", f"DROP TABLE t{number}")
-        self.refused(site, "everything would be applied once more")
+        self.refused(site, "every migration would be applied again")
         self.assertIn("adopted 2 migrations", self.adopt(site).out)
         self.migrated(site)
         self.assertLessEqual({"t1", "t2", "t3", "t4"}, set(self.tables(site)))
@@ -325,7 +325,7 @@ class Together(CliTest):
             "CREATE TRIGGER note AFTER UPDATE ON schema_version FOR EACH ROW EXECUTE FUNCTION note()",
             "DROP TABLE log",
         )
-        advised = re.findall(r"tern makes this table .*: (CREATE .*)", site.alone().err)
+        advised = re.findall(r"tern creates this table .*: (CREATE .*)", site.alone().err)
         with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
             connection.execute(advised[0])
             self.refused(site, "the history of tern")
@@ -338,7 +338,7 @@ class Together(CliTest):
         assert isinstance(tool, GolangMigrate)
         self.assertEqual(tool.version(), 2)
         shown = syzygy("history", "--database", site.database)
-        self.assertIn("stays at 2 until what lies below 4 is applied as well", shown.out)
+        self.assertIn("stays at 2 until the migrations before 4 are applied too", shown.out)
         self.migrated(site, "--post-deploy")
         self.assertEqual(tool.version(), 4)
         self.assertNotIn("stays at", syzygy("history", "--database", site.database).out)
@@ -438,7 +438,7 @@ class AsTheirToolsReadThem(CliTest):
         self.settings(site, "flyway.defaultSchema=shop\n")
         self.sql(site, "CREATE SCHEMA tenant")
         site.database += "?search_path=tenant"
-        self.assertIn("the schema shop of Flyway's settings is not put before it", self.ends_well(site))
+        self.assertIn("instead of the schema shop from Flyway's settings", self.ends_well(site))
         self.assertEqual(self.sql(site, "SELECT path || filled FROM tenant.said"), ["tenanttenant"])
 
     def test_a_schema_that_flyway_may_not_create_is_asked_for(self) -> None:
@@ -509,6 +509,6 @@ class AsTheirToolsReadThem(CliTest):
         ]
         codes = [run.wait(60) for run in runs]
         self.assertNotIn(0, codes, site.said())
-        self.assertIn("step 1: its placeholders have other values", site.said())
+        self.assertIn("step 1: its placeholder values differ", site.said())
         self.assertNotIn("s3cret", site.said())
         self.assertEqual(self.tables(site), [])

@@ -73,7 +73,7 @@ class VersionsTest(unittest.TestCase):
             file.write("UPDATE items SET price = price * 2;\n")
         done = self.run_with(*command)
         self.assertNotEqual(done.returncode, 0, done.stdout)
-        self.assertIn("the daemon is older than this syzygy", done.stdout)
+        self.assertIn("the daemon is version 0.1.0", done.stdout)
         self.assertIn("Upgrade syzygyd", done.stdout)
 
     def test_what_it_cannot_do_is_told_with_its_version(self) -> None:

@@ -369,7 +369,7 @@ void Checker::check_leases(const round::Record& before, const round::Record& aft
   const bool judged_after =
       !by.empty() && !truth_.clock_blurred() && after.now > before.now && in_world(after.now) >= std::max(since, back);
   // Since when a daemon must know that it could not be heard. A lane that asked the store nothing meanwhile gives half
-  // a term to try again in, and no more (engine/sight.h).
+  // a term to try again in, and no more (engine/store_liveness.h).
   const auto deaf_until = [&](const auto& lease) {
     const bool must_know = !world_.shape.many_lanes || in_world(lease.lease_until) - lease.lease_ttl.count() / 2 < back;
     return must_know ? std::max(since, back) : since;
@@ -384,7 +384,7 @@ void Checker::check_leases(const round::Record& before, const round::Record& aft
     return member.standing == round::Standing::kLive && deaf(member, lease_moved_[member.incarnation]);
   };
   for (const round::Event& event : events) {
-    if (event.kind != round::EventKind::kPartyLapsed || event.text != "its lease is over") continue;
+    if (event.kind != round::EventKind::kPartyLapsed || event.text != "its lease expired") continue;
     const auto judge = [&](const std::vector<round::Member>& members) {
       for (const round::Member& member : members) {
         if (member.incarnation != event.incarnation || !unheard(member)) continue;
@@ -446,7 +446,7 @@ void Checker::check_over(const round::Event& event, const round::Record& before,
   const auto was = std::ranges::find(before.rounds, event.round, &round::Round::id);
   if (was == before.rounds.end()) return;
   const round::Settings settings;
-  if (event.kind == round::EventKind::kPartyLapsed && event.text == "its deadline is over" &&
+  if (event.kind == round::EventKind::kPartyLapsed && event.text == "it timed out" &&
       was->state != round::State::kGathering) {
     return broke("20: the deadline of " + event.incarnation.value + " was held against it in round " +
                  event.round.value + ", which gathers no more");

@@ -149,7 +149,7 @@ TEST_P(EveryTarget, NothingIsAppliedTwice) {
   EXPECT_EQ(text(apply(*target, run, planned("0001", "create table a (id int)"))), "applied");
   // The same migration under another spelling of its number.
   EXPECT_EQ(text(apply(*target, run, planned("1", "insert into a values (1)"))),
-            "changed: step 1 is in the history already");
+            "changed: step 1 is already in the history");
   EXPECT_EQ(value("select count(*) from a"), "0");
 }
 
@@ -195,7 +195,7 @@ TEST_P(EveryTarget, SqlThatFailsHalfWayLeavesNothingAndNamesThePlace) {
   EXPECT_TRUE(failed->words.contains("nowhere")) << failed->words;
   EXPECT_TRUE(failed->nothing_left);
   EXPECT_TRUE(failed->message.contains("migrations/0001.sql:" + line + ": ")) << failed->message;
-  EXPECT_TRUE(failed->message.contains("Nothing of this step is left")) << failed->message;
+  EXPECT_TRUE(failed->message.contains("The migration was rolled back")) << failed->message;
   EXPECT_TRUE(snapshot(*target).applied.empty());
   EXPECT_FALSE(snapshot(*target).outcome.has_value());
   // The table is gone too, and the same target goes on.
@@ -235,8 +235,8 @@ TEST_P(EveryTarget, ATransactionThatEndedAllTheSameIsNoticed) {
     EXPECT_TRUE(result.contains("must not commit its transaction")) << result;
     EXPECT_EQ(value("select count(*) from pg_tables where tablename = 'a'"), "0");
   } else {
-    EXPECT_TRUE(result.contains("ended the transaction that guards them")) << result;
-    EXPECT_TRUE(result.contains("stays in the database")) << result;
+    EXPECT_TRUE(result.contains("ended its own transaction")) << result;
+    EXPECT_TRUE(result.contains("is partly applied")) << result;
   }
   EXPECT_TRUE(snapshot(*target).applied.empty());
 }
@@ -293,7 +293,7 @@ TEST_P(EveryTarget, OfManyClaimersTheHighestTokenWinsAndOnlyItApplies) {
     }
   }
   const std::string winner = results.back();
-  EXPECT_TRUE(winner == "applied, outcome written" || winner == "changed: step 0001 is in the history already")
+  EXPECT_TRUE(winner == "applied, outcome written" || winner == "changed: step 0001 is already in the history")
       << winner;
   EXPECT_EQ(std::ranges::count(results, "applied, outcome written"), 1);
   EXPECT_EQ(opened(url_)->snapshot({})->claim.token, Token{6});
@@ -389,7 +389,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionIsBegunAndThenInTheHistory) {
   EXPECT_TRUE(snap.begun.empty());
   EXPECT_TRUE(snap.outcome.has_value());
   EXPECT_EQ(text(apply(*target, run, planned("0002", "vacuum", {.atomic = false}))),
-            "changed: step 0002 is in the history already");
+            "changed: step 0002 is already in the history");
   EXPECT_EQ(text(apply(*target, run, planned("0003", "insert into a values (2)"))), "applied");
 }
 
@@ -404,7 +404,7 @@ TEST_P(EveryTarget, AStepOutsideATransactionThatFailsSaysWhatStays) {
   ASSERT_NE(failed, nullptr) << text(result);
   EXPECT_FALSE(failed->nothing_left);
   EXPECT_EQ(failed->line, 2u);
-  EXPECT_TRUE(failed->message.contains("stays in the database")) << failed->message;
+  EXPECT_TRUE(failed->message.contains("is partly applied")) << failed->message;
   EXPECT_EQ(value("select count(*) from a"), "0");
   const Snapshot snap = snapshot(*target);
   ASSERT_EQ(snap.begun.size(), 1u);
@@ -664,7 +664,8 @@ TEST_P(EveryTarget, WhatTheOtherToolDidSinceIsRefusedAndThenAdopted) {
   const auto refused = refuses_unadopted(snapshot(*target), directory_of_four());
   ASSERT_TRUE(refused.has_value());
   EXPECT_EQ(refused->reason, "HISTORY_NOT_ADOPTED");
-  EXPECT_TRUE(refused->message.contains("dbmate has applied 0003 and has reverted 0002 by itself")) << refused->message;
+  EXPECT_TRUE(refused->message.contains("dbmate has applied 0003 and has reverted 0002 outside Syzygy"))
+      << refused->message;
   const auto adoption = target->adopt(directory_of_four(), std::nullopt, "anna");
   ASSERT_TRUE(adoption) << adoption.error().message;
   EXPECT_EQ(adoption->adopted, std::vector<StepId>{StepId{"0003"}});
@@ -814,7 +815,7 @@ TEST_P(EveryTarget, ANewerLayoutIsRefusedNotRead) {
                                                  : "update syzygy_meta set version = 99");
   const auto snap = target->snapshot();
   ASSERT_FALSE(snap);
-  EXPECT_TRUE(snap.error().message.contains("a newer syzygy has been here")) << snap.error().message;
+  EXPECT_TRUE(snap.error().message.contains("upgrade syzygy")) << snap.error().message;
   EXPECT_FALSE(target->prepare());
 }
 

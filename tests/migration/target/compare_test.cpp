@@ -160,8 +160,8 @@ TEST(Compare, IsTheTableOfTheProtocol) {
 TEST(Compare, SaysWhatStays) {
   const auto other =
       std::get<OtherLeft>(compare(a_plan({a_step("1"), a_step("2"), a_step("3")}), kRound, holding({"1", "3"}), {}));
-  EXPECT_TRUE(other.why.contains("1, 3 is done and stays")) << other.why;
-  EXPECT_TRUE(other.why.contains("2 is not")) << other.why;
+  EXPECT_TRUE(other.why.contains("(done: 1, 3;")) << other.why;
+  EXPECT_TRUE(other.why.contains("not done: 2)")) << other.why;
 }
 
 TEST(FirstMissing, IsWhatDoesNotStandInThisDatabase) {

@@ -143,7 +143,7 @@ TEST_P(Killed, WhatALostRoundLeftHalfWayIsNotBegunAgainBeforeAnOperatorHasLooked
   EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous),
             (Comparison{BegunUnfinished{StepId{"0001"}, lost.round}}));
   const std::string refused = text(apply(*target, next, same));
-  EXPECT_TRUE(refused.starts_with("changed: step 0001 runs outside a transaction; round round-1 began it")) << refused;
+  EXPECT_TRUE(refused.starts_with("changed: step 0001 may be partly applied: round round-1 started it")) << refused;
   EXPECT_EQ(text(apply(*target, next, planned(true))), refused) << "the file has become atomic since";
   const auto findings = target->diagnose();
   EXPECT_TRUE(std::ranges::any_of(findings, [](const Finding& one) { return one.name == "unfinished step"; }));

@@ -98,8 +98,8 @@ TEST_F(Locks, ItWaitsForAReportWithoutStandingInTheQueue) {
   ASSERT_TRUE(report.settled());
   auto migration = applying(*target, planned("0001", "alter table a add b int"));
   ASSERT_TRUE(eventually([&] { return heard_.has(Said::kBlocked, "session " + report.pid()); }));
-  EXPECT_TRUE(heard_.has(Said::kBlocked, "nobody waits behind this"));
-  EXPECT_TRUE(heard_.has(Said::kBlocked, "until a can be locked"));
+  EXPECT_TRUE(heard_.has(Said::kBlocked, "no queries are blocked"));
+  EXPECT_TRUE(heard_.has(Said::kBlocked, "waiting for a lock on a,"));
   for (int i = 0; i < 50; ++i) {
     EXPECT_EQ(sessions_waiting(), "0");
     EXPECT_EQ(value("select count(*) from a"), "0");
@@ -139,7 +139,7 @@ TEST_P(SeenInTheWay, AndWaitedFor) {
   Somebody holder(server(), database_, "begin; " + GetParam().holds + "; select pg_sleep(600)");
   ASSERT_TRUE(holder.settled());
   auto migration = applying(*target, planned("0001", GetParam().migration));
-  EXPECT_TRUE(eventually([&] { return over_ || heard_.has(Said::kBlocked, "until " + GetParam().table + " can be"); }));
+  EXPECT_TRUE(eventually([&] { return over_ || heard_.has(Said::kBlocked, "a lock on " + GetParam().table + ","); }));
   EXPECT_FALSE(over_) << done_;
   holder.end();
   migration.join();
@@ -205,7 +205,7 @@ TEST_F(Locks, OutsideATransactionNothingHasBegunWhileItWaits) {
   Somebody report(server(), database_, "begin; select from a; select pg_sleep(600)");
   ASSERT_TRUE(report.settled());
   auto migration = applying(*target, planned("0001", "alter table a add b int", {.atomic = false}));
-  ASSERT_TRUE(eventually([&] { return heard_.has(Said::kBlocked, "until a can be locked"); }));
+  ASSERT_TRUE(eventually([&] { return heard_.has(Said::kBlocked, "waiting for a lock on a,"); }));
   EXPECT_EQ(value("select count(*) from syzygy.begun"), "0");
   stop_.request_stop();
   migration.join();
@@ -260,7 +260,7 @@ TEST_F(Locks, AStatementThatNeedsItsLockForLongerFailsInTheEndAndSaysWhy) {
   }));
   migration.join();
   EXPECT_TRUE(message.contains("for longer than --yield-after")) << message;
-  EXPECT_TRUE(message.contains("Nothing of this step is left")) << message;
+  EXPECT_TRUE(message.contains("The migration was rolled back")) << message;
 }
 
 TEST_F(Locks, AProcedureIsNotStoppedForThoseBehindIt) {
@@ -278,7 +278,7 @@ TEST_F(Locks, AProcedureIsNotStoppedForThoseBehindIt) {
                "and granted") == "1";
   }));
   std::jthread reader([&] { EXPECT_EQ(value("select count(*) from a"), "1"); });
-  EXPECT_TRUE(eventually([&] { return heard_.has(Said::kWaiting, "1 session waits behind it"); }));
+  EXPECT_TRUE(eventually([&] { return heard_.has(Said::kWaiting, "blocking 1 session"); }));
   EXPECT_FALSE(over_) << done_;
   sql("insert into go values (1)");
   migration.join();
@@ -328,7 +328,7 @@ class Estimates : public Locks {
       const int percent = std::atoi(said.c_str());
       return percent >= 45 && percent < 60 && said.contains("(" + phase + " \"A a\", estimated)");
     })) << heard_.last(Said::kWorking);
-    EXPECT_FALSE(heard_.has(Said::kWorking, "behind it")) << "who looks does not queue";
+    EXPECT_FALSE(heard_.has(Said::kWorking, "blocking ")) << "who looks does not queue";
     sql("select setval('allowed', 10000)");
     migration.join();
     EXPECT_EQ(done_, "applied");

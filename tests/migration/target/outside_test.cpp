@@ -68,10 +68,10 @@ TEST_P(Commits, APartOfItselfAndIsNotRunAgain) {
   EXPECT_EQ(value("select count(*) from log"), "1") << message;
   EXPECT_TRUE(message.starts_with("failed: ")) << message;
   EXPECT_TRUE(unfinished_);
-  EXPECT_TRUE(message.contains("A part of it stays in the database")) << message;
+  EXPECT_TRUE(message.contains("committed an unknown part of its work")) << message;
   // Nor by the next pipeline, before somebody has looked.
   const std::string refused = runs(step);
-  EXPECT_TRUE(refused.starts_with("changed: step 0001 runs outside a transaction; round round-1 began it")) << refused;
+  EXPECT_TRUE(refused.starts_with("changed: step 0001 may be partly applied: round round-1 started it")) << refused;
   EXPECT_EQ(value("select count(*) from log"), "1");
   ASSERT_TRUE(opened(url_)->repair(StepId{"0001"}, "ada", "looked"));
   EXPECT_EQ(runs(step), "applied");
@@ -154,7 +154,7 @@ TEST_F(Outside, AProcedureThatKeepsOthersFromATableThatItHasNotGotIsStopped) {
   ASSERT_TRUE(eventually([&] { return value("select count(*) from pg_locks where not granted") == "1"; }));
   EXPECT_EQ(value("select count(*) from a"), "1") << "an application is answered though the report goes on";
   applier.join();
-  EXPECT_TRUE(done.contains("others waited behind it")) << done;
+  EXPECT_TRUE(done.contains("blocked other sessions")) << done;
   EXPECT_TRUE(unfinished_);
   EXPECT_EQ(value("select count(*) from log"), "1");
 }
@@ -168,11 +168,11 @@ TEST_F(Outside, TheNextRunGoesOnBehindWhatStands) {
       "alter type mood add value 'bad'; insert into room select 1 / count(*) from room; vacuum log");
   const std::string message = runs(step);
   EXPECT_TRUE(message.contains("division by zero")) << message;
-  EXPECT_TRUE(message.contains("the next run goes on behind it")) << message;
+  EXPECT_TRUE(message.contains("the next run resumes it")) << message;
   sql("insert into room values (1)");
   EXPECT_EQ(runs(step), "applied");
   EXPECT_EQ(value("select string_agg(id::text, ' ') from log"), "1 2");
-  EXPECT_TRUE(heard_.has(Said::kNotice, "goes on with statement 7 of 8")) << heard_.last(Said::kNotice);
+  EXPECT_TRUE(heard_.has(Said::kNotice, "resuming at statement 7 of 8")) << heard_.last(Said::kNotice);
 }
 
 TEST_F(Outside, ATransactionOfTheFileStandsWhollyOrNotAtAll) {
@@ -232,7 +232,7 @@ TEST_F(Outside, ADetachedPartitionThatWasLeftPendingIsFinished) {
   }
   EXPECT_EQ(runs(planned(detach)), "applied");
   EXPECT_EQ(value("select count(*) from pg_inherits"), "0");
-  EXPECT_TRUE(heard_.has(Said::kNotice, "finishing it"));
+  EXPECT_TRUE(heard_.has(Said::kNotice, "completing a statement"));
 }
 
 TEST_F(Outside, AVacuumIsRunAgain) {
@@ -297,7 +297,7 @@ TEST_F(Backfills, GoOnWhereAKilledApplierStood) {
   const Plan plan{TargetName{"t"}, PlanStage::kAll, false, OnApplierLost::kStop, {step.step}};
   EXPECT_EQ(compare(plan, next.round, claim.snapshot, claim.previous), (Comparison{SuffixLeft{0}}));
   EXPECT_EQ(text(target->apply_step(next, step, {true}, heard_.listener(), {})), "applied, outcome written");
-  EXPECT_TRUE(heard_.has(Said::kNotice, "goes on at page ")) << heard_.last(Said::kNotice);
+  EXPECT_TRUE(heard_.has(Said::kNotice, "resuming at page ")) << heard_.last(Said::kNotice);
   EXPECT_EQ(empty(), "0");
   EXPECT_EQ(value(tokens), filled);
 }
@@ -308,7 +308,7 @@ TEST_F(Backfills, BeginAnewWhereTheTableWasWrittenAnew) {
   {
     Holder holder(server(), database_, "update wide set name = 'x' where id = 8000");
     options_.lock_patience = Duration{1'000};
-    EXPECT_TRUE(runs(step).contains("the next run goes on behind it"));
+    EXPECT_TRUE(runs(step).contains("the next run resumes it"));
   }
   EXPECT_TRUE(reached().starts_with("page ")) << reached();
   EXPECT_NE(empty(), "0");

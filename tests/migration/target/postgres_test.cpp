@@ -192,8 +192,8 @@ TEST_F(Postgres, ARefusalSaysWhoRefusesAndNeverThePassword) {
        "DATABASE_UNREACHABLE", "refused"},
       {"postgresql://postgres:s3cr3t-word@no-such-host.invalid/x", "DATABASE_UNREACHABLE", "no-such-host.invalid"},
       {"postgresql://postgres@" + host + "/x?password=s3cr3t-word&bad=1", "DATABASE_URL_INVALID", "parameter bad"},
-      {"postgresql://postgres:s3cr3t-word%zz@" + host + "/x", "DATABASE_URL_INVALID", "cannot be read"},
-      {"postgresql://postgres:s3cr3t-word@[::1/x", "DATABASE_URL_INVALID", "cannot be read"},
+      {"postgresql://postgres:s3cr3t-word%zz@" + host + "/x", "DATABASE_URL_INVALID", "Invalid URL"},
+      {"postgresql://postgres:s3cr3t-word@[::1/x", "DATABASE_URL_INVALID", "Invalid URL"},
       {"mysql://root:s3cr3t-word@db/x", "DATABASE_URL_INVALID", "postgresql://"},
       {"s3cr3t-word", "DATABASE_URL_INVALID", "sqlite:///"},
       {"", "DATABASE_URL_INVALID", "postgresql://"},
@@ -398,7 +398,7 @@ TEST_F(Postgres, PolicyTerminateEndsTheOldSession) {
   ClaimRequest request = claim_request(run_info(2, "new"));
   request.policy = BlockedPolicy::kTerminate;
   EXPECT_EQ(text(successor->claim(request, heard.listener(), {})), "claimed");
-  EXPECT_TRUE(heard.has(Progress::Kind::kTerminated, "told to end: "));
+  EXPECT_TRUE(heard.has(Progress::Kind::kTerminated, "terminated: "));
   EXPECT_LE(heard.count(Progress::Kind::kTerminated), 2);  // and that it is gone, if it went between two looks
   EXPECT_TRUE(eventually([&] { return running("pg_sleep") == 0; }));
 }
@@ -703,7 +703,7 @@ TEST_F(Postgres, ACommitWhoseAnswerIsLostIsFoundInTheHistory) {
   ASSERT_TRUE(std::holds_alternative<Lost>(result)) << text(result);
   EXPECT_EQ(settled(*target, run, one), Settled::What::kApplied);
   EXPECT_TRUE(snapshot(*target).outcome.has_value());
-  EXPECT_EQ(text(apply(*target, run, one)), "changed: step 0001 is in the history already");
+  EXPECT_EQ(text(apply(*target, run, one)), "changed: step 0001 is already in the history");
 }
 
 TEST_F(Postgres, AClaimWhoseAnswerIsLostIsRepeated) {
@@ -971,7 +971,7 @@ TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
   Heard heard;
   std::stop_source stop;
   std::jthread stopper([&] {
-    eventually([&] { return heard.has(Progress::Kind::kWaiting, "still running, for "); });
+    eventually([&] { return heard.has(Progress::Kind::kWaiting, "still running after "); });
     stop.request_stop();
   });
   EXPECT_EQ(
@@ -993,7 +993,7 @@ TEST_F(Postgres, AFrozenServerIsToldOfAndDoesNotHoldAStopBack) {
     ASSERT_TRUE(eventually([&] { return running("long") != 0; }));
     const Frozen frozen(server());
     EXPECT_TRUE(eventually([&] {
-      return heard.last(Progress::Kind::kWaiting).contains("takes no new connection either");
+      return heard.last(Progress::Kind::kWaiting).contains("and accepts no new connections");
     })) << heard.last(Progress::Kind::kWaiting);
     stop.request_stop();
     applier.join();
