@@ -47,17 +47,20 @@ int columns() {
 bool only_shows(const syzygy::cli::Invocation& invocation) {
   using namespace syzygy::cli;
   const Settings& s = invocation.settings;
-  static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint", "explain", "split", "plan", "check"};
+  static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint",      "explain",
+                                             "split",  "plan",  "check",  "can-deploy"};
   if (const auto* args = std::get_if<MigrateArgs>(&invocation.arguments)) return args->plan_only;
   if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
   if (s.command == "history") return s.subcommand.empty();
   if (s.command == "presence") return s.subcommand.empty() || s.subcommand == "list";
+  if (s.command == "target") return s.subcommand == "list";
   return kAlways.contains(s.command);
 }
 
 // These commands start by reading files and planning. Both can be slow, and neither checks the StopSource.
 bool begins_with_reading(const std::string& command) {
-  static const std::set<std::string> kThese{"plan", "lint", "check", "explain", "split", "migrate", "wait"};
+  static const std::set<std::string> kThese{"plan",  "lint",    "check", "explain",
+                                            "split", "migrate", "wait",  "can-deploy"};
   return kThese.contains(command);
 }
 

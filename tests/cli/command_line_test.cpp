@@ -231,6 +231,36 @@ TEST_F(CommandLine, AbortIsAnAliasOnlyAsTheCommand) {
   EXPECT_EQ(settings({"status", "--target", "abort"}).target, "abort");
 }
 
+TEST_F(CommandLine, CanDeployKnowsWhatTheCommandLineAskedFor) {
+  file("dir = \"migrations\"\n[can-deploy]\ntarget = \"orders\"\n");
+  environment_["SYZYGY_RELEASE"] = "v42";
+  EXPECT_EQ(settings({"can-deploy"}).target, "orders");
+  const auto by_name = arguments<CanDeployArgs>({"can-deploy", "--release", "v41"});
+  EXPECT_TRUE(by_name.release_given);
+  EXPECT_FALSE(by_name.directory_given);
+  const auto by_directory = arguments<CanDeployArgs>({"can-deploy", "--dir", "old"});
+  EXPECT_FALSE(by_directory.release_given);
+  EXPECT_TRUE(by_directory.directory_given);
+}
+
+TEST_F(CommandLine, ExcuseTakesItsTargetByPositionOrByFlag) {
+  environment_["SYZYGY_TARGET"] = "from-variable";
+  const std::vector<std::vector<const char*>> forms{{"target", "excuse", "orders", "ap"},
+                                                    {"target", "excuse", "ap", "--target", "orders"},
+                                                    {"target", "excuse", "--target", "orders", "ap"}};
+  for (const auto& words : forms) {
+    EXPECT_EQ(settings(words).target, "orders");
+    EXPECT_EQ(arguments<TargetArgs>(words).excuse_party, "ap");
+  }
+  EXPECT_THAT(refusal({"target", "excuse", "orders"}), HasSubstr("TARGET PARTY"));
+  EXPECT_THAT(refusal({"target", "excuse", "a", "b", "--target", "c"}), HasSubstr("TARGET PARTY"));
+}
+
+TEST_F(CommandLine, AnExpiryOfZeroIsAnAction) {
+  EXPECT_TRUE(arguments<PresenceArgs>({"presence", "gate", "--expire-after", "0"}).sets_expiry);
+  EXPECT_FALSE(arguments<PresenceArgs>({"presence", "gate", "--pause"}).sets_expiry);
+}
+
 TEST(Duration, IsReadAsPeopleWriteIt) {
   EXPECT_EQ(parse_duration("30s"), Duration{30'000});
   EXPECT_EQ(parse_duration("45"), Duration{45'000});

@@ -330,5 +330,49 @@ TEST(Plans, TheSameByWhatTheHashSees) {
   }
 }
 
+v1::Plan post_deploy_plan(const std::vector<std::string>& ids) {
+  v1::Plan plan;
+  plan.set_stage(v1::STAGE_POST_DEPLOY);
+  for (const std::string& id : ids) {
+    v1::Step& step = *plan.add_steps();
+    step.set_id(id);
+    step.set_stage(v1::STAGE_POST_DEPLOY);
+  }
+  return plan;
+}
+
+TEST(OfferedPrefix, IsAProperPrefixOfASupersededRound) {
+  const auto offer = [](v1::RoundState state, std::uint32_t length) {
+    v1::Round round = round_in(state);
+    *round.mutable_plan() = post_deploy_plan({"0002", "0003", "0004"});
+    round.set_prefix(length);
+    return offered_prefix(target_of({round}), RoundId("r1"));
+  };
+  EXPECT_TRUE(same_plan(offer(v1::ROUND_STATE_SUPERSEDED, 2), post_deploy_plan({"0002", "0003"})));
+  for (const std::uint32_t length : {0U, 3U, 4U, 0xFFFF'FFFFU}) {
+    EXPECT_FALSE(offer(v1::ROUND_STATE_SUPERSEDED, length).has_value()) << length;
+  }
+  EXPECT_FALSE(offer(v1::ROUND_STATE_EXPIRED, 2).has_value());
+  EXPECT_FALSE(offered_prefix(target_of({}), RoundId("r1")).has_value());
+}
+
+TEST(CutToPrefix, ShortensOnlyALongerPlanThatStartsWithIt) {
+  const v1::Plan prefix = post_deploy_plan({"0002"});
+  std::optional<v1::Plan> plan = post_deploy_plan({"0002", "0003"});
+  EXPECT_FALSE(cut_to_prefix(plan, std::nullopt));
+  EXPECT_TRUE(cut_to_prefix(plan, prefix));
+  EXPECT_TRUE(same_plan(plan, prefix));
+  EXPECT_FALSE(cut_to_prefix(plan, prefix)) << "nothing would be left for later";
+
+  plan = post_deploy_plan({"0003", "0004"});
+  EXPECT_FALSE(cut_to_prefix(plan, prefix));
+  plan = post_deploy_plan({"0002", "0003"});
+  plan->mutable_steps(0)->set_content("edited");
+  EXPECT_FALSE(cut_to_prefix(plan, prefix));
+  EXPECT_EQ(plan->steps_size(), 2);
+  plan.reset();
+  EXPECT_FALSE(cut_to_prefix(plan, prefix));
+}
+
 }  // namespace
 }  // namespace syzygy

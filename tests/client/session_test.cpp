@@ -1105,5 +1105,105 @@ TEST_F(SessionTest, WhoseVoteCompletesTheQuorumStaysAlsoWithAnOldDaemon) {
   EXPECT_EQ(await<Finished>(session).ending, Ending::kApplied);
 }
 
+// Each join opens a round of its own: r1, r2, ...
+class SessionPrefixTest : public SessionTest {
+ protected:
+  SessionPrefixTest() {
+    daemon.on_join = [this](grpc::ServerContext&, const v1::JoinRequest& request, v1::JoinResponse& response) {
+      const std::string id = "r" + std::to_string(daemon.count(daemon.joins));
+      daemon.move([&](v1::Target& target) { daemon.enrol(request, id, target); });
+      response.set_verdict(v1::VERDICT_WAIT);
+      response.set_round_id(id);
+      *response.mutable_target() = daemon.target();
+      response.mutable_lease_left()->set_seconds(60);
+      response.mutable_renew_after()->set_seconds(20);
+      return grpc::Status::OK;
+    };
+  }
+
+  SessionOptions accepting() {
+    SessionOptions mine = options();
+    mine.accepts_prefix = true;
+    mine.read_pending = [this](ReadCause) -> Result<Pending> {
+      Pending pending;
+      pending.plan = plan;
+      pending.manifest = v1::Manifest();
+      pending.manifest->set_floor("0001");
+      return pending;
+    };
+    return mine;
+  }
+
+  // Runs the session until it has opened round `number`, and returns the IDs of that round's steps.
+  std::string await_plan(Session& session, int number) {
+    if (!go_on_until(session, [&] { return daemon.target().rounds_size() >= number; })) return "no such round";
+    const v1::Target target = daemon.target();
+    std::string ids;
+    for (const v1::Step& step : target.rounds(number - 1).plan().steps()) ids += (ids.empty() ? "" : " ") + step.id();
+    return ids;
+  }
+
+  void end_round(int number, v1::RoundState state, std::uint32_t prefix = 0) {
+    daemon.move([&](v1::Target& target) {
+      target.mutable_rounds(number - 1)->set_state(state);
+      target.mutable_rounds(number - 1)->set_prefix(prefix);
+    });
+  }
+};
+
+TEST_F(SessionPrefixTest, JoinsWithThePrefixAndThenWithTheRest) {
+  Session session(client_of(quick_client({daemon.endpoint()})), accepting());
+  ASSERT_EQ(await_plan(session, 1), "0004 0005");
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  ASSERT_EQ(await_plan(session, 2), "0004");
+  plan = plan_of({"0005"});
+  end_round(2, v1::ROUND_STATE_SUCCEEDED);
+  ASSERT_EQ(await_plan(session, 3), "0005");
+  end_round(3, v1::ROUND_STATE_SUCCEEDED);
+  const auto finished = await<Finished>(session);
+  EXPECT_EQ(finished.ending, Ending::kApplied);
+  EXPECT_EQ(finished.round->id(), "r3");
+  for (const v1::JoinRequest& join : daemon.all(daemon.joins)) {
+    EXPECT_TRUE(join.accepts_prefix());
+    EXPECT_EQ(join.manifest().floor(), "0001");
+  }
+}
+
+TEST_F(SessionPrefixTest, AFailedPrefixEndsTheSession) {
+  Session session(client_of(quick_client({daemon.endpoint()})), accepting());
+  ASSERT_EQ(await_plan(session, 1), "0004 0005");
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  ASSERT_EQ(await_plan(session, 2), "0004");
+  end_round(2, v1::ROUND_STATE_FAILED);
+  EXPECT_EQ(await<Finished>(session).ending, Ending::kFailed);
+  EXPECT_EQ(daemon.count(daemon.joins), 2U);
+}
+
+TEST_F(SessionPrefixTest, AnOfferIsDroppedIfOtherStepsArePendingNow) {
+  Session session(client_of(quick_client({daemon.endpoint()})), accepting());
+  ASSERT_EQ(await_plan(session, 1), "0004 0005");
+  plan = plan_of({"0005", "0006"});
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  ASSERT_EQ(await_plan(session, 2), "0005 0006");
+  end_round(2, v1::ROUND_STATE_SUCCEEDED);
+  EXPECT_EQ(await<Finished>(session).ending, Ending::kApplied);
+}
+
+TEST_F(SessionPrefixTest, APrefixThatExpiresIsFollowedByTheWholePlan) {
+  Session session(client_of(quick_client({daemon.endpoint()})), accepting());
+  ASSERT_EQ(await_plan(session, 1), "0004 0005");
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  ASSERT_EQ(await_plan(session, 2), "0004");
+  end_round(2, v1::ROUND_STATE_EXPIRED);
+  EXPECT_EQ(await_plan(session, 3), "0004 0005");
+}
+
+TEST_F(SessionPrefixTest, ACallerThatAcceptsNoPrefixKeepsItsWholePlan) {
+  Session session(client_of(quick_client({daemon.endpoint()})), options());
+  ASSERT_EQ(await_plan(session, 1), "0004 0005");
+  end_round(1, v1::ROUND_STATE_SUPERSEDED, 1);
+  EXPECT_EQ(await_plan(session, 2), "0004 0005");
+}
+
 }  // namespace
 }  // namespace syzygy

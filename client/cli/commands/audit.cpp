@@ -45,7 +45,7 @@ std::string audit_entry_author(const v1::Deed& entry) {
 }
 
 std::string audit_entry_end(const v1::Deed& entry, const v1::Deed* answer) {
-  if (entry.what() == "break-glass") return {};
+  if (entry.what() == "break-glass" || entry.what() == "vote") return {};  // recorded after the fact
   if (answer == nullptr) return "; outcome unknown: see syzygy history --target " + for_shell(legible(entry.target()));
   if (answer->what() == "refused") return "; refused: " + legible(answer->reason());
   return answer->revision() == 0 ? "; done" : fmt::format("; done, revision {}", answer->revision());

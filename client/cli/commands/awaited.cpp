@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 
 namespace syzygy::cli {
 namespace {
@@ -175,6 +175,7 @@ std::unique_ptr<Awaited> awaited_of(const TargetName& target, PlanStage stage, c
 
 Lack lack_of(const MigrationPlan& plan) {
   Lack lack;
+  lack.stages = stage_hints(plan);
   for (const PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
   for (const StepId& id : plan.not_in_directory) {
     if (has_no_number(id.value) || (plan.last_known && compare_ids(id.value, plan.last_known->value) < 0)) continue;

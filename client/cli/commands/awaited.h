@@ -8,6 +8,7 @@
 
 #include "base/plan.h"
 #include "base/result.h"
+#include "client/cli/run/manifest.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -18,6 +19,7 @@ struct Lack {
   std::vector<std::string> steps;  // not yet applied, in order
   std::string newer;               // the newest applied migration that this image lacks; empty if there is none
   bool unknown = false;            // the daemon does not know what is applied; the other fields are then meaningless
+  StageHints stages = {};          // of a directory's pending migrations
 };
 
 class Awaited {

@@ -42,12 +42,35 @@ std::shared_ptr<Client> open_client(const Context& context, int& code) {
   return *client;
 }
 
+Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived) {
+  std::vector<v1::TargetSummary> targets;
+  v1::ListTargetsRequest request;
+  request.set_page_size(1'000);
+  while (true) {
+    const auto page =
+        client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    if (!page) return std::unexpected(page.error());
+    for (const v1::TargetSummary& target : page->targets()) {
+      if (with_archived || !target.archived()) targets.push_back(target);
+    }
+    if (page->next_page_token().empty()) return targets;
+    request.set_page_token(page->next_page_token());
+  }
+}
+
+Error explain_old_daemon(Error error, const std::string& feature) {
+  const auto field = error.metadata.find("field");
+  if (error.reason != "FIELD_MISSING" || (field != error.metadata.end() && field->second == "reason")) return error;
+  return Error{ErrorCode::kUnimplemented,
+               "DAEMON_TOO_OLD",
+               "the daemon is older than this client and does not support " + feature +
+                   ", so nothing was changed; upgrade syzygyd",
+               {},
+               std::nullopt};
+}
+
 int fail(const Context& context, const Error& error) {
-  Settings settings = context.settings;
-  // The daemon suggests `syzygy status` to list the targets. With --target, that would fail in the same way.
-  if (error.reason == "TARGET_UNKNOWN") settings.target.clear();
-  context.reporter.say(complete_commands(settings, error_text(settings, error)));
-  return exit_code(error);
+  return fail(context, exit_code(error), error_text(context.settings, error));
 }
 
 int fail(const Context& context, int code, const std::string& message) {

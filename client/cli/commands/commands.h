@@ -3,6 +3,8 @@
 
 #include <memory>
 #include <stop_token>
+#include <string>
+#include <vector>
 
 #include "client/cli/config/arguments.h"
 #include "client/cli/config/settings.h"
@@ -23,6 +25,7 @@ struct Context {
 int run_command(const Context& context, const MigrateArgs& args);
 int run_command(const Context& context, const ExecArgs& args);
 int run_command(const Context& context, const WaitArgs& args);
+int run_command(const Context& context, const CanDeployArgs& args);
 int run_command(const Context& context, const VoteArgs& args);
 int run_command(const Context& context, const PresenceArgs& args);
 int run_command(const Context& context, const SidecarArgs& args);
@@ -45,6 +48,13 @@ int run_break_glass(const Context& context, const MigrateArgs& args);  // migrat
 
 // Opens a client for the daemon. On failure, prints the error, sets `code` and returns nullptr.
 std::shared_ptr<Client> open_client(const Context& context, int& code);
+
+// Every target that the daemon lists, in order.
+Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived);
+
+// An older daemon ignores the fields that it does not know, and then rejects the request as empty. Replaces that error
+// with advice to upgrade for `feature`, and returns any other unchanged.
+Error explain_old_daemon(Error error, const std::string& feature);
 
 // Prints the error, with its suggested commands completed, and returns the exit code.
 int fail(const Context& context, const Error& error);

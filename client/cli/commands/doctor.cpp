@@ -1,10 +1,12 @@
 // syzygy doctor: checks for common problems, and prints the cause and a suggested command for each.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <ctime>
 #include <set>
 
+#include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
@@ -12,6 +14,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/migrations.h"
+#include "client/cpp/next_move.h"
 #include "client/cpp/probe.h"
 
 namespace syzygy::cli {
@@ -19,10 +22,22 @@ namespace {
 
 constexpr Duration kProbeMax{3'000};
 constexpr Duration kClockSkewMax{30'000};
+constexpr std::size_t kTargetsInspectedMax = 200;  // without --target; only the cause of any further target is checked
 
 std::string indented(std::string lines) {
   for (std::size_t at = 0; (at = lines.find('\n', at)) != std::string::npos; at += 5) lines.insert(at + 1, "    ");
   return lines;
+}
+
+// Whether the target only waits for a hold to end, or for the remaining regions to vote.
+bool waits_routinely(const v1::Target& target) {
+  const v1::Round* round = find_round(target, RoundId{target.cause().round_id()});
+  if (round == nullptr || round->state() != v1::ROUND_STATE_GATHERING) return false;
+  if (target.cause().attention() != v1::ATTENTION_WAITS || !round->diverged().empty()) return false;
+  if (round->gate().shut()) return round->gate().on_hold();
+  return std::ranges::all_of(round->members(), [](const v1::Member& member) {
+    return member.standing() != v1::Member::STANDING_COUNTED || member.has_vote_until();
+  });
 }
 
 class Doctor {
@@ -70,31 +85,70 @@ class Doctor {
     v1::Cause plain = cause;
     plain.clear_next();
     const auto complete = command_completer(s_);
-    std::string next = "syzygy status --target " + for_shell(name);
-    if (!cause.next().empty()) next = cause.next(0).command() + "   # " + cause.next(0).does();
-    bad("target " + name, cause_text(plain, complete), complete(next));
-    for (int i = 1; i < cause.next_size(); ++i) {
-      findings_.back().next += "\n  or: " + complete(cause.next(i).command() + "   # " + cause.next(i).does());
+    std::string next;
+    for (const v1::NextCommand& command : cause.next()) {
+      next += (next.empty() ? "" : "\n  or: ") + complete(command) + "   # " + legible(command.does());
     }
+    if (next.empty()) next = "syzygy status --target " + for_shell(name) + daemon_flags(s_);
+    bad("target " + name, cause_text(plain, complete), next);
     return true;
   }
 
-  // Reports every target that is waiting.
+  // Reports running releases that are incompatible with the schema, and regions whose reports are being rejected.
+  void check_instances(const v1::Target& target) {
+    const std::string inspect = "syzygy presence --target " + for_shell(target.name()) + daemon_flags(s_);
+    for (const v1::Running& running : target.running()) {
+      if (!running.has_incompatible()) continue;
+      bad(legible("release " + running.release() + " in " + running.party()),
+          legible(running.incompatible().text() + "; it is running against target " + target.name()),
+          inspect + "   # then replace those instances with a compatible release");
+    }
+    for (const v1::Region& region : target.regions()) {
+      const auto is_its = [&](const v1::Excuse& exempt) { return exempt.party() == region.party(); };
+      if (!region.rejected() || std::ranges::any_of(target.exempt(), is_its)) continue;
+      bad("sidecars in " + legible(region.party()),
+          "the daemon is rejecting their reports for target " + legible(target.name()) +
+              ", so the release gate stays closed",
+          inspect + "   # then check the sidecars' token and the daemon's log");
+    }
+  }
+
+  [[nodiscard]] Result<v1::GetTargetResponse> read_target(const std::string& name) const {
+    v1::GetTargetRequest request;
+    request.set_target(name);
+    return client_->get_target(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+  }
+
+  // Reports every target that needs attention.
   void check_targets() {
     v1::ListTargetsRequest request;
     request.set_page_size(1'000);
-    std::size_t seen = 0, waiting = 0;
+    const std::size_t findings_before = findings_.size();
+    std::size_t seen = 0;
     for (;;) {
       const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
       if (!page) return bad("targets", page.error().message, with_connection_flags("syzygy status", s_));
       for (const auto& target : page->targets()) {
-        ++seen;
-        waiting += check_cause(target.name(), target.cause()) ? 1 : 0;
+        if (!target.archived()) check_listed(target, ++seen <= kTargetsInspectedMax);
       }
       if (page->next_page_token().empty()) break;
       request.set_page_token(page->next_page_token());
     }
-    if (waiting == 0) good("targets", fmt::format("{} known, none waiting", seen));
+    if (findings_.size() == findings_before) good("targets", fmt::format("{} known, none needs attention", seen));
+    if (seen > kTargetsInspectedMax) {
+      skipped("instances", fmt::format("checked only for the first {} targets", kTargetsInspectedMax),
+              with_connection_flags("syzygy doctor --target NAME", s_));
+    }
+  }
+
+  void check_listed(const v1::TargetSummary& summary, bool inspect) {
+    if (inspect || summary.cause().attention() == v1::ATTENTION_WAITS) {
+      if (const auto answer = read_target(summary.name())) {
+        if (!waits_routinely(answer->target())) check_cause(summary.name(), answer->target().cause());
+        return check_instances(answer->target());
+      }
+    }
+    check_cause(summary.name(), summary.cause());
   }
 
   void check_clock(const v1::ListTargetsResponse& answer) {
@@ -216,11 +270,10 @@ class Doctor {
   }
 
   void check_target() {
-    v1::GetTargetRequest request;
-    request.set_target(s_.target);
-    const auto answer = client_->get_target(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
+    const auto answer = read_target(s_.target);
     if (!answer) {
       if (answer.error().code == ErrorCode::kNotFound) {
+        target_unknown_ = true;
         good("target " + s_.target, "not known to the daemon yet; no party has joined");
       } else {
         bad("target " + s_.target, answer.error().message, with_connection_flags("syzygy status", s_));
@@ -233,9 +286,12 @@ class Doctor {
           "frozen: its record is damaged, violates an invariant or was written by a newer syzygyd",
           "journalctl -u syzygyd   # names the replay file; please report it");
     if (target_->has_cause()) {
-      if (!target_->frozen() && !check_cause(s_.target, target_->cause()))
-        good("target " + s_.target, target_->cause().text());
-      return;
+      if (!target_->frozen() && (waits_routinely(*target_) || !check_cause(s_.target, target_->cause()))) {
+        v1::Cause plain = target_->cause();
+        plain.clear_next();
+        good("target " + s_.target, cause_text(plain, command_completer(s_)));
+      }
+      return check_instances(*target_);
     }
     for (const auto& round : target_->rounds()) {  // a daemon of 0.1.0
       if (round.state() != v1::ROUND_STATE_INDETERMINATE) continue;
@@ -244,12 +300,31 @@ class Doctor {
     }
   }
 
+  // REQUIRES: the daemon has no binding for the target, or is resynchronising it.
+  void check_lost_store(migration::Target& database) {
+    const auto snapshot = database.snapshot();
+    if (!snapshot || snapshot->target != s_.target) return;
+    // An adopted history is written before the first run, without a daemon.
+    const bool has_run = snapshot->claim.token != Token{} || !snapshot->recent.empty();
+    if (!has_run) return;
+    bad("daemon state",
+        fmt::format("target {} has run in this database (fencing token {}), but the daemon {}: its store was lost or "
+                    "restored, or this is a different daemon",
+                    s_.target, snapshot->claim.token.value,
+                    target_ && target_->has_resync() ? "is resynchronising it" : "has no record of that"),
+        "journalctl -u syzygyd   # check its --store; then run any region's pipeline, and restore pins and gate "
+        "settings");
+  }
+
   void check_database() {
     for (migration::Finding& finding : migration::diagnose_target(s_.database, target_options(context_)))
       findings_.push_back(std::move(finding));
-    if (!target_ || !target_->has_binding()) return;
+    if (!target_ && !target_unknown_) return;
     auto opened = migration::open_target(s_.database, target_options(context_));
     if (!opened) return;
+    const bool is_bound = target_ && target_->has_binding();
+    if (!is_bound || target_->has_resync()) check_lost_store(**opened);
+    if (!is_bound) return;
     const auto identity = (*opened)->identity();
     if (!identity) return;
     const v1::Binding mine = binding_of(*identity, s_.application);
@@ -315,6 +390,7 @@ class Doctor {
   std::set<std::string> skipped_;
   std::shared_ptr<Client> client_;
   std::optional<v1::Target> target_;
+  bool target_unknown_ = false;  // the daemon answered, and does not know --target
 };
 
 }  // namespace

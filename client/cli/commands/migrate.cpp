@@ -1,10 +1,12 @@
 // syzygy migrate: the native applier, and --plan.
 #include <algorithm>
+#include <set>
 
 #include "applier/compare.h"
 #include "base/kill_point.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/plan.h"
+#include "client/cli/commands/vote.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
@@ -12,11 +14,21 @@
 #include "client/cli/run/cancellation.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
+#include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 
 namespace syzygy::cli {
 namespace {
+
+bool is_first_deployment(const MigrationPlan& plan) {
+  return !plan.beginning.empty() && plan.plan.stage == PlanStage::kAll;
+}
+
+bool is_prefix_of(const Plan& part, Plan whole) {
+  if (whole.steps.size() > part.steps.size()) whole.steps.resize(part.steps.size());
+  return part == whole;
+}
 
 class NativeRunner : public Runner {
  public:
@@ -25,9 +37,21 @@ class NativeRunner : public Runner {
 
   void attach(Session& session) { session_ = &session; }
 
+  // The first round that succeeds ends a first deployment, after which --pre-deploy would no longer apply both stages.
+  // REQUIRES: read_pending() was called.
+  [[nodiscard]] bool accepts_prefix() const { return !first_deployment_; }
+
+  // The deferred migration that the plan was refused for, and that the error advises applying first; empty if none.
+  [[nodiscard]] const std::string& needed_first() const { return needed_first_; }
+
   Result<Pending> read_pending(ReadCause cause) override {
     auto looked = migrations_.look_before_applying();
+    const bool ambiguous =
+        !looked && looked.error().reason == "PLAN_AMBIGUOUS" && looked.error().metadata.contains("depends_on");
+    needed_first_ = ambiguous ? looked.error().metadata.at("depends_on") : "";
     if (!looked) return std::unexpected(looked.error());
+    first_deployment_ = is_first_deployment(looked->plan);
+    count_done(cause, *looked);
     if (const std::string why = why_everything(context_.settings, looked->plan);
         cause == ReadCause::kFirst && !why.empty()) {
       context_.reporter.say(why);
@@ -45,6 +69,12 @@ class NativeRunner : public Runner {
       pending.plan->mutable_steps(i++)->set_name(whole_name(step));
     pending.binding = binding_of(*identity, context_.settings.application);
     pending.snapshot = snapshot_of(looked->snapshot, looked->snapshot.recent, looked->plan.last_known);
+    if (auto applied = applied_list_of(migration::applied_steps(looked->snapshot))) {
+      *pending.snapshot->mutable_applied() = std::move(*applied);
+    }
+    if (const Settings& s = context_.settings; s.revert_to.empty() && (s.vote || !s.release.empty())) {
+      pending.manifest = manifest_of(migrations_.directory(), stage_hints(looked->plan));
+    }
     return pending;
   }
 
@@ -59,11 +89,25 @@ class NativeRunner : public Runner {
   }
 
   void explain(Ended& ended) const {
-    if (ended.outcome == "nothing_pending" && !deferred_.empty())
-      ended.message = count_text(0, !context_.settings.revert_to.empty()) + deferred_;
+    const std::size_t earlier = done_before(ended);
+    ended.steps_done += earlier;
     const bool applied = ended.outcome == "applied" || ended.outcome == "already_applied";
-    if (applied && ended.round && ended.round->state() == v1::ROUND_STATE_SUCCEEDED) {
-      ended.message = summary_text(*ended.round, context_.settings.party, deferred_);
+    if (ended.outcome == "nothing_pending") {
+      explain_visit(ended, earlier);
+    } else if (applied && ended.round && ended.round->state() == v1::ROUND_STATE_SUCCEEDED) {
+      ended.message = summary_text(*ended.round, context_.settings.party, deferred_, earlier);
+    } else if (applied && !ended.round && ran_prefix_) {  // its report was not delivered
+      ended.exit_code = kExitDaemon;
+      ended.outcome = "unreachable";
+      ended.message =
+          "the first migrations were " + ended.message + "\nThe later ones are pending; rerun this command.";
+    } else if (!applied && earlier > 0) {
+      ended.message = count_text(earlier, !context_.settings.revert_to.empty()) + "; " + ended.message;
+    }
+    if (earlier > 0 && completed_under_ != Token{} && ended.applier_party.empty()) {
+      ended.applier_party = context_.settings.party;
+      ended.token = completed_under_.value;
+      ended.by_this_process = true;
     }
     // A 0.1.0 daemon rejects an unknown stage with an API-level error. Replace it with advice.
     if (last_unknown_.empty() || !ended.message.contains(".stage has the value 4, which this daemon does not know"))
@@ -139,9 +183,10 @@ class NativeRunner : public Runner {
     // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
     auto again = migrations_.plan(complete.snapshot);
     if (!again) return decline("could not recompute the plan: " + again.error().message);
+    first_deployment_ = is_first_deployment(*again);
+    const bool pending = first_deployment_ ? plan == again->plan : is_prefix_of(plan, again->plan);
     steps_ = std::move(again->steps);
-    first_deployment_ = !again->beginning.empty() && again->plan.stage == PlanStage::kAll;
-    if (!elected.round.recovery() && claimed.finding->kind() == v1::Finding::KIND_WHOLE && again->plan != plan) {
+    if (!elected.round.recovery() && claimed.finding->kind() == v1::Finding::KIND_WHOLE && !pending) {
       claimed.finding->set_kind(v1::Finding::KIND_OTHER);
     }
     return claimed;
@@ -160,6 +205,7 @@ class NativeRunner : public Runner {
     request.plan = plan.steps;
     request.from = from_step;
     request.pending = steps_;
+    ran_prefix_ = from_step + steps_.size() > plan.steps.size();
     request.settle_max = database_wait_limit(context_.settings);
 
     migration::RunObserver observer = printing_observer(context_.reporter, plan);
@@ -186,6 +232,36 @@ class NativeRunner : public Runner {
     [[nodiscard]] const std::string& step() const { return plan.steps[index].id.value; }
   };
 
+  // Notes which steps of the first plan have been applied since, by any party.
+  void count_done(ReadCause cause, const Looked& looked) {
+    if (cause == ReadCause::kFirst) first_steps_ = looked.plan.plan.steps;
+    done_.clear();
+    if (looked.plan.plan.steps == first_steps_) return;
+    for (const Step& step : first_steps_) {
+      if (migration::is_done(looked.snapshot, step)) done_.insert(step.id);
+    }
+  }
+
+  // The number of steps that were applied before the round that ended this process, usually as a prefix.
+  [[nodiscard]] std::size_t done_before(const Ended& ended) const {
+    if (ended.outcome == "nothing_pending" && completed_under_ == Token{}) return 0;
+    std::set<StepId> steps = done_;
+    if (ended.round) {
+      for (const v1::Step& step : ended.round->plan().steps()) steps.erase(StepId{step.id()});
+    }
+    return steps.size();
+  }
+
+  void explain_visit(Ended& ended, std::size_t earlier) const {
+    const Settings& s = context_.settings;
+    if (earlier > 0) ended.outcome = "applied";
+    if (earlier > 0 || !deferred_.empty()) ended.message = count_text(earlier, !s.revert_to.empty()) + deferred_;
+    if (!s.vote) return;
+    const VoteNote note = empty_vote_note(session_->view().get(), s.party, s.release);
+    if (!note.warning.empty()) context_.reporter.warn(note.warning);
+    ended.message += note.summary;
+  }
+
   // Records that every statement of an unfenced run completed, so that the next claim need not check its sessions.
   void ended_by_itself(const migration::RunInfo& info) {
     if (!fenced_) static_cast<void>(migrations_.target().mark_ended(info.token, info.incarnation));
@@ -193,6 +269,8 @@ class NativeRunner : public Runner {
 
   RunEnd end_of(const migration::Completed& completed, const Stopping& at) {
     ended_by_itself(at.info);
+    completed_under_ = at.info.token;
+    for (const Step& step : at.plan.steps) done_.insert(step.id);
     RunReported done;
     done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
     done.result.steps_done = static_cast<std::uint32_t>(at.plan.steps.size());
@@ -327,7 +405,22 @@ class NativeRunner : public Runner {
   StepId last_unknown_;  // the last step read whose stage is unknown
   std::optional<Error> barred_;
   std::vector<PlannedStep> steps_;
+  std::string needed_first_;
+  std::vector<Step> first_steps_;  // the plan when this process started
+  std::set<StepId> done_;          // those of them that are known to be applied now
+  Token completed_under_;          // of the last run that this process completed; 0: none
+  bool ran_prefix_ = false;        // the last run left steps pending
 };
+
+// The settings that complete the commands in the final message.
+Settings settings_for_advice(const Context& context, Client& client, const std::string& needed_first) {
+  constexpr Duration kAdviceWithin{2'000};
+  if (needed_first.empty()) return context.settings;
+  v1::GetTargetRequest request;
+  request.set_target(context.settings.target);
+  const auto seen = client.get_target(request, Bound{BootClock::now() + kAdviceWithin, &context.stop});
+  return seen ? settings_to_apply(context.settings, seen->target(), needed_first) : context.settings;
+}
 
 }  // namespace
 
@@ -359,15 +452,25 @@ int run_command(const Context& context, const MigrateArgs& args) {
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
   NativeRunner runner(context, args, std::move(*opened));
+  // Read ahead of the session, whose options depend on the plan.
+  const BootTime started = BootClock::now();
+  const Result<Pending> first = runner.read_pending(ReadCause::kFirst);
   SessionOptions options = session_options(s);
-  options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };
+  if (first && first->plan) options.timeout -= std::min(options.timeout, BootClock::now() - started);
+  options.accepts_prefix = runner.accepts_prefix();
+  options.pre_deploy = s.pre_deploy;
+  options.read_pending = [&](ReadCause cause) -> Result<Pending> {
+    if (cause == ReadCause::kFirst) return first;
+    return runner.read_pending(cause);
+  };
   options.look = [&](const v1::Plan& plan) { return runner.look(plan); };
-  Session session(client, std::move(options), &context.stop);
+  // If a signal interrupted the read, its error says more than that the session was stopped.
+  Session session(client, std::move(options), first ? &context.stop : nullptr);
   runner.attach(session);
   Ended ended = drive(session, runner, context);
   runner.explain(ended);
   runner.await_replicas(ended);
-  return finish(ended, context.reporter, s);
+  return finish(ended, context.reporter, settings_for_advice(context, *client, runner.needed_first()));
 }
 
 }  // namespace syzygy::cli

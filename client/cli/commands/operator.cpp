@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"

@@ -7,12 +7,12 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
 #include "migration/plan/stage_order.h"
-#include "migration/rules/own_words.h"
+#include "migration/rules/tool_syntax.h"
 #include "migration/source/formats.h"
 #include "migration/source/project.h"
 #include "migration/stage/unmatched.h"

@@ -1,14 +1,18 @@
 // syzygy presence: lists the running releases of a target's application, and controls the release gate.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 #include <functional>
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/gate_report.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/run/convert.h"
 
 namespace syzygy::cli {
 namespace {
@@ -29,12 +33,6 @@ Result<void> each_instance(const Context& context, Client& client, const std::fu
   }
 }
 
-std::string mode_text(v1::GateMode mode) {
-  return mode == v1::GATE_MODE_WARN  ? "warn: old code is reported, but does not block migrations"
-         : mode == v1::GATE_MODE_OFF ? "off: running releases are not checked"
-                                     : "enforce";
-}
-
 int list(const Context& context) {
   int code = 0;
   const auto client = open_client(context, code);
@@ -52,19 +50,17 @@ int list(const Context& context) {
     if (!read) return fail(context, read.error());
     boost::json::value whole = boost::json::parse(to_json(target));
     boost::json::object out{{"target", target.name()}, {"instances", std::move(instances)}};
-    for (const char* key : {"gateMode", "gateReason", "running", "exempt"}) out[key] = whole.as_object()[key];
+    for (const char* key : {"gateMode", "gateReason", "running", "exempt", "regions", "gateOverride", "paused",
+                            "compatible", "expireAfter"}) {
+      out[key] = whole.as_object()[key];
+    }
     fmt::print("{}\n", boost::json::serialize(out));
     return kExitOk;
   }
-  for (const v1::Running& running : target.running()) {
-    fmt::print("{:<16} {:<16} {} running{}\n", legible(running.party()), legible(running.release()), running.live(),
-               running.silent() == 0 ? "" : fmt::format(", {} silent (may still be running)", running.silent()));
-  }
+  for (const std::string& row : region_table(target)) fmt::print("{}\n", row);
   if (target.running().empty()) {
-    fmt::print(
-        "no instance of {} is reporting, so the release gate sees no old code; run syzygy sidecar beside each "
-        "instance\n",
-        legible(target.name()));
+    fmt::print("no instance of {} is reporting now{}\n", legible(target.name()),
+               target.regions().empty() ? "; the release gate sees only instances that run beside syzygy sidecar" : "");
   }
   // List only the instances that may need an operator.
   const auto read = each_instance(context, *client, [&](const v1::Instance& instance) {
@@ -75,21 +71,18 @@ int list(const Context& context) {
                                  : std::string("started while an incompatible migration was being applied"));
   });
   if (!read) return fail(context, read.error());
-  for (const v1::Excuse& exempt : target.exempt()) {
-    fmt::print("{} is exempt from reporting until {} ({})\n", legible(exempt.party()), time_text(exempt.until()),
-               legible(exempt.reason()));
-  }
-  if (target.gate_mode() == v1::GATE_MODE_WARN || target.gate_mode() == v1::GATE_MODE_OFF) {
-    fmt::print("the release gate's mode is {} ({})\n", mode_text(target.gate_mode()), legible(target.gate_reason()));
-  }
+  for (const std::string& note : gate_notes(target)) fmt::print("{}\n", note);
   for (const v1::Round& round : target.rounds()) {
-    if (round.has_gate() && round.gate().shut())
-      fmt::print("round {} is waiting for the release gate: {}\n", legible(round.id()), legible(round.gate().text()));
+    const v1::Gate& gate = round.gate();
+    if (!gate.shut()) continue;
+    fmt::print("round {} is waiting for the release gate: {}\n", legible(round.id()),
+               gate.on_hold() ? "the hold ends at " + time_text(gate.opens_at()) : legible(gate.text()));
   }
   return kExitOk;
 }
 
-int tell_gate(const Context& context, v1::SetGateRequest request) {
+// `feature` names the request if older daemons do not support it.
+int tell_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.reason, "--reason", "the node was deleted")) return code;
   int code = 0;
@@ -100,7 +93,8 @@ int tell_gate(const Context& context, v1::SetGateRequest request) {
   request.set_actor(actor_of(s));
   request.set_reason(s.reason);
   const auto answer = client->set_gate(request, bound_of(context));
-  if (!answer) return fail(context, answer.error());
+  if (!answer) return fail(context, feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
+  if (!answer->notice().empty()) context.reporter.say(answer->notice());
   if (s.output == "json") {
     fmt::print("{}\n", to_json(answer->target()));
     return kExitOk;
@@ -108,11 +102,43 @@ int tell_gate(const Context& context, v1::SetGateRequest request) {
   return list(context);
 }
 
+int change_gate(const Context& context, const PresenceArgs& args) {
+  // One action per request, because an older daemon would silently skip one that it does not know.
+  const std::array<bool, 6> actions{args.open_gate, args.close_gate,  args.pause,
+                                    args.resume,    args.sets_expiry, !args.gate_mode.empty()};
+  if (std::ranges::count(actions, true) != 1) {
+    return fail(context, kExitUsage,
+                "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION and --mode MODE");
+  }
+  v1::SetGateRequest request;
+  request.set_open(args.open_gate);
+  request.set_close(args.close_gate);
+  request.set_pause(args.pause);
+  request.set_resume(args.resume);
+  if (args.sets_expiry) *request.mutable_expire_after() = duration_to_proto(args.expire_after);
+  if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
+  if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
+  if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
+  return tell_gate(context, std::move(request), "this action of presence gate");
+}
+
+int declare_compatible(const Context& context, const PresenceArgs& args) {
+  if (args.always && args.end) return fail(context, kExitUsage, "--always and --end are mutually exclusive");
+  if (const auto valid = check_name("release", args.who); !valid) return fail(context, valid.error());
+  v1::SetGateRequest request;
+  request.set_compatible(args.who);
+  request.set_compatible_always(args.always);
+  request.set_compatible_end(args.end);
+  return tell_gate(context, std::move(request), "presence compatible");
+}
+
 }  // namespace
 
 int run_command(const Context& context, const PresenceArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (s.subcommand == "gate") return change_gate(context, args);
+  if (s.subcommand == "compatible") return declare_compatible(context, args);
   v1::SetGateRequest request;
   if (s.subcommand == "confirm-gone") {
     if (args.who.empty() != args.unreported) {
@@ -126,16 +152,8 @@ int run_command(const Context& context, const PresenceArgs& args) {
     if (args.end == (args.exempt_for.count() > 0))
       return fail(context, kExitUsage, "pass either a duration, such as --for 24h, or --end to end the exemption now");
     request.set_exempt(args.who);
-    request.mutable_exempt_for()->set_seconds(args.exempt_for.count() / 1'000);
-    request.mutable_exempt_for()->set_nanos(static_cast<std::int32_t>(args.exempt_for.count() % 1'000 * 1'000'000));
-  } else if (s.subcommand == "gate") {
-    if (args.gate_mode.empty() != args.open_gate)
-      return fail(context, kExitUsage,
-                  "pass either --mode (enforce, warn or off), or --open to let the waiting rounds pass");
-    request.set_open(args.open_gate);
-    if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
-    if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
-    if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
+    request.set_new_name(args.new_name);
+    *request.mutable_exempt_for() = duration_to_proto(args.exempt_for);
   } else {
     return list(context);
   }

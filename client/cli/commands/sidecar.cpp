@@ -28,7 +28,7 @@ constexpr Duration kAskedAgain{2'000};      // while the application is held bac
 constexpr Duration kAttempt{5'000};         // one report, over all endpoints
 constexpr Duration kAttemptMin{200};        // minimum time for a report, even past --start-within
 constexpr Duration kLastWord{10'000};       // for the report that the application has ended
-constexpr Duration kRefusedAgain{60'000};   // retry interval after a permanent error
+constexpr Duration kRefusedAgain{60'000};   // retry interval while the connection settings are unusable
 constexpr Duration kLook{500};              // polling interval for the application's process
 
 class Sidecar {
@@ -162,7 +162,8 @@ class Sidecar {
       warn((passes ? "could not report this instance to the daemon; retrying: "
                    : "the daemon rejected this instance's report: ") +
            answer.error().message);
-      attend_at_ = plus(now, passes ? backoff_.pause(chance(), answer.error().retry_after) : kRefusedAgain);
+      // A rejected report is repeated just as often, because it closes the release gate for only one presence lease.
+      attend_at_ = plus(now, backoff_.pause(chance(), answer.error().retry_after));
       if (!passes) let_start("the application may start anyway");
       return;
     }

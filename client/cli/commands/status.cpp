@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <map>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
@@ -61,24 +61,15 @@ std::string barrier_state(v1::BarrierState state) {
 }
 
 int all(const Context& context, Client& client) {
-  v1::ListTargetsRequest request;
-  std::size_t shown = 0;
+  const auto targets = known_targets(context, client, false);
+  if (!targets) return fail(context, targets.error());
   v1::ListTargetsResponse everything;
-  for (;;) {
-    const auto page =
-        client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
-    if (!page) return fail(context, page.error());
-    for (const auto& target : page->targets()) {
-      ++shown;
-      if (context.settings.output == "json") {
-        *everything.add_targets() = target;
-      } else {
-        fmt::print("{:<24} {:<14} {}\n", target.name(),
-                   target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state()), target.text());
-      }
+  for (const v1::TargetSummary& target : *targets) {
+    if (context.settings.output == "json") {
+      *everything.add_targets() = target;
+    } else {
+      fmt::print("{}\n", target_line(target));
     }
-    if (page->next_page_token().empty()) break;
-    request.set_page_token(page->next_page_token());
   }
   const auto waiting = barriers(context, client);
   if (!waiting) return fail(context, waiting.error());
@@ -93,7 +84,7 @@ int all(const Context& context, Client& client) {
     fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
                syzygy::shown(barrier.text()));
   }
-  if (shown == 0 && waiting->barriers().empty()) {
+  if (targets->empty() && waiting->barriers().empty()) {
     fmt::print("no target is known to the daemon at {} yet\n", client.answered_by());
   }
   return kExitOk;
@@ -137,21 +128,14 @@ int watch_all(const Context& context, Client& client) {
     if (context.settings.output == "json") {
       fmt::print("{}\n", to_json(target));
     } else {
-      fmt::print("{:<24} {:<14} {}\n", target.name(),
-                 target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state()), target.text());
+      fmt::print("{}\n", target_line(target));
     }
   };
   // Lists the current state once the watch is established, so that no change is missed, and after each reconnect.
   const auto show_present = [&] {
-    v1::ListTargetsRequest request;
-    for (;;) {
-      const auto page =
-          client.list_targets(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
-      if (!page) return context.reporter.warn("could not list the targets: " + page.error().message);
-      for (const auto& target : page->targets()) show(target);
-      if (page->next_page_token().empty()) break;
-      request.set_page_token(page->next_page_token());
-    }
+    const auto targets = known_targets(context, client, false);
+    if (!targets) return context.reporter.warn("could not list the targets: " + targets.error().message);
+    for (const v1::TargetSummary& target : *targets) show(target);
     if (shown.empty()) context.reporter.say("no target is known to the daemon yet");
     (void)std::fflush(stdout);
   };

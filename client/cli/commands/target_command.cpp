@@ -1,4 +1,4 @@
-// syzygy target set, excuse, rebind: changes a target's settings in the daemon.
+// syzygy target: lists the daemon's targets, and changes their settings.
 #include <fmt/format.h>
 
 #include "client/cli/commands/commands.h"
@@ -24,7 +24,11 @@ int send(const Context& context, v1::SetTargetRequest request) {
   request.set_reason(context.settings.reason);
   const auto answer =
       client->set_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
-  if (!answer) return fail(context, answer.error());
+  if (!answer) {
+    const bool archives = request.archive() || request.unarchive();
+    return fail(context, archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
+  }
+  if (!answer->notice().empty()) context.reporter.say(answer->notice());
   fmt::print("{}", context.settings.output == "json"
                        ? to_json(answer->target()) + "\n"
                        : target_report(answer->target(), command_completer(context.settings)));
@@ -56,8 +60,7 @@ int excuse(const Context& context, const TargetArgs& args) {
   request.mutable_excuse()->set_party(args.excuse_party);
   request.set_new_name(args.new_name);
   request.mutable_excuse()->set_reason(s.reason);
-  request.mutable_excuse_for()->set_seconds(args.excuse_for.count() / 1'000);
-  request.mutable_excuse_for()->set_nanos(static_cast<std::int32_t>(args.excuse_for.count() % 1'000 * 1'000'000));
+  *request.mutable_excuse_for() = duration_to_proto(args.excuse_for);
   return send(context, std::move(request));
 }
 
@@ -88,10 +91,36 @@ int rebind(const Context& context) {
   return kExitOk;
 }
 
+int archive_target(const Context& context, const TargetArgs& args) {
+  v1::SetTargetRequest request;
+  request.set_archive(!args.unarchive);
+  request.set_unarchive(args.unarchive);
+  return send(context, std::move(request));
+}
+
+int print_targets(const Context& context, const TargetArgs& args) {
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return code;
+  const auto targets = known_targets(context, *client, args.list_all);
+  if (!targets) return fail(context, targets.error());
+  if (context.settings.output == "json") {
+    v1::ListTargetsResponse everything;
+    for (const v1::TargetSummary& target : *targets) *everything.add_targets() = target;
+    fmt::print("{}\n", to_json(everything));
+    return kExitOk;
+  }
+  for (const v1::TargetSummary& target : *targets) fmt::print("{}\n", target_line(target));
+  if (targets->empty()) context.reporter.say(args.list_all ? "no targets" : "no targets; --all includes archived ones");
+  return kExitOk;
+}
+
 }  // namespace
 
 int run_command(const Context& context, const TargetArgs& args) {
   const std::string& what = context.settings.subcommand;
+  if (what == "list") return print_targets(context, args);
+  if (what == "archive") return archive_target(context, args);
   return what == "set" ? set(context, args) : what == "excuse" ? excuse(context, args) : rebind(context);
 }
 

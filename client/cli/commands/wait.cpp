@@ -1,5 +1,6 @@
 // syzygy wait: blocks until the migrations that an image needs are applied. It reads from the daemon or the database,
-// and changes nothing. Thousands of pods may wait at once, so each request is a long poll.
+// and changes only the daemon's record of the release. Thousands of pods may wait at once, so each request is a long
+// poll.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,9 +13,12 @@
 #include "base/name.h"
 #include "client/cli/commands/awaited.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/history_reader.h"
+#include "client/cli/commands/image_check.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
 #include "client/cpp/backoff.h"
 #include "client/cpp/next_move.h"
@@ -52,61 +56,26 @@ std::string applied_text(const Lack& lack, bool waited) {
          ", which this image does not contain";
 }
 
-// Reads the history from the database, which is authoritative and works without the daemon.
-class HistoryReader {
- public:
-  HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request)
-      : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
-    request_.allow_out_of_order = true;
-  }
-
-  Result<Lack> look() {
-    if (target_ == nullptr) {
-      auto opened = migration::open_target(context_.settings.database, options_);
-      if (!opened) return std::unexpected(opened.error());
-      target_ = std::move(*opened);
-    }
-    const auto snapshot = target_->snapshot();
-    if (!snapshot) return std::unexpected(snapshot.error());
-    if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
-      return std::unexpected(*refusal);
-    // An application may read the schema without having it first on its path.
-    if (snapshot->other_schema && snapshot->other_schema->excluded)
-      return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
-    if (auto refusal = migration::refuses_unadopted(*snapshot, migration::known_steps(directory_)))
-      return std::unexpected(*refusal);
-    PlanRequest request = request_;
-    request.beginning = snapshot->beginning;
-    const auto plan = make_plan(directory_, migration::applied_steps(*snapshot), request);
-    if (!plan) return std::unexpected(plan.error());
-    return lack_of(*plan);
-  }
-
- private:
-  const Context& context_;
-  const std::vector<Migration>& directory_;
-  PlanRequest request_;
-  const migration::TargetOptions options_;
-  std::unique_ptr<migration::Target> target_;
-};
-
 class StepsWait {
  public:
-  StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited, HistoryReader* reader)
+  // `directory` is null unless it is what is awaited. `reader` is null without a database.
+  StepsWait(const Context& context, const WaitArgs& args, Awaited& awaited,
+            const std::vector<Migration>* directory = nullptr, HistoryReader* reader = nullptr)
       : context_(context),
         args_(args),
         awaited_(awaited),
+        directory_(directory),
         reader_(reader),
         until_(plus(BootClock::now(), context.settings.timeout)) {}
 
   int run() {
     if (const auto over = look()) return *over;
     int code = 0;
-    const auto client = open_client(context_, code);
-    if (client == nullptr) return code;
+    client_ = open_client(context_, code);
+    if (client_ == nullptr) return code;
     while (true) {
       if (BootClock::now() >= until_) return give_up();
-      if (const auto over = ask(*client)) return *over;
+      if (const auto over = ask(*client_)) return *over;
       context_.reporter.tick();
       say_cause();
       if (reader_ != nullptr && BootClock::now() >= look_at_) {
@@ -259,8 +228,17 @@ class StepsWait {
     context_.reporter.say(cause_text(cause_, command_completer(context_.settings)));
   }
 
+  [[nodiscard]] int check(const Lack& lack) const {
+    if (directory_ == nullptr) return kExitOk;
+    const auto manifest = manifest_of(*directory_, lack.stages);
+    if (!manifest) return kExitOk;
+    if (reader_ == nullptr) return check_image(context_, args_, *manifest, std::nullopt, client_);
+    return check_image(context_, args_, *manifest, reader_->history(), client_);
+  }
+
   int done(const Lack& lack) const {
     context_.reporter.now("");
+    if (const int code = check(lack)) return code;
     context_.reporter.say(applied_text(lack, waited_));
     return kExitOk;
   }
@@ -303,8 +281,10 @@ class StepsWait {
   const Context& context_;
   const WaitArgs& args_;
   Awaited& awaited_;
+  const std::vector<Migration>* const directory_;
   HistoryReader* const reader_;
   const BootTime until_;
+  std::shared_ptr<Client> client_;  // null until the daemon is needed
   std::optional<v1::Target> seen_;
   Lack lack_;
   BootTime look_at_{};
@@ -351,7 +331,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   const PlanRequest request = plan_request(s);
   if (!args.plan_hash.empty()) {
     const auto awaited = awaited_of(TargetName{s.target}, request.stage, args.plan_hash);
-    return StepsWait(context, args, *awaited, nullptr).run();
+    return StepsWait(context, args, *awaited).run();
   }
   if (!args.steps_file.empty()) {
     const auto text = text_of(args.steps_file);
@@ -368,7 +348,7 @@ int run_command(const Context& context, const WaitArgs& args) {
       return kExitOk;
     }
     const auto awaited = awaited_of(std::move(*steps));
-    return StepsWait(context, args, *awaited, nullptr).run();
+    return StepsWait(context, args, *awaited).run();
   }
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
@@ -377,9 +357,9 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
   for (const std::string& why : unmatched(s.stages, *directory)) context.reporter.warn(why);
   const auto awaited = awaited_of(*directory, request);
-  if (s.database.empty()) return StepsWait(context, args, *awaited, nullptr).run();
+  if (s.database.empty()) return StepsWait(context, args, *awaited, &*directory).run();
   HistoryReader reader(context, *directory, request);
-  return StepsWait(context, args, *awaited, &reader).run();
+  return StepsWait(context, args, *awaited, &*directory, &reader).run();
 }
 
 }  // namespace syzygy::cli

@@ -38,6 +38,13 @@ struct WaitArgs {
   std::string plan_hash;
   std::string steps_file;
   std::string on_failure = "wait";  // or "fail"
+  bool fail_on_incompatible = false;
+};
+
+// What the command line asks for, which takes precedence over the environment and syzygy.toml.
+struct CanDeployArgs {
+  bool release_given = false;
+  bool directory_given = false;  // --dir or --database
 };
 
 struct VoteArgs {
@@ -46,11 +53,18 @@ struct VoteArgs {
 };
 
 struct PresenceArgs {
-  std::string who;  // an instance, or a party
+  std::string who;  // an instance, a party or a release
   Duration exempt_for{0};
   bool end = false;
   std::string gate_mode;
   bool open_gate = false;
+  bool close_gate = false;
+  bool pause = false;
+  bool resume = false;
+  bool sets_expiry = false;
+  Duration expire_after{0};  // 0: never
+  bool always = false;
+  bool new_name = false;
   bool unreported = false;
 };
 
@@ -69,10 +83,13 @@ struct StatusArgs {
 
 struct TargetArgs {
   bool clear_pin = false;
+  std::vector<std::string> excuse_names;  // [TARGET] PARTY
   std::string excuse_party;
   Duration excuse_for{0};
   bool excuse_end = false;
   bool new_name = false;
+  bool list_all = false;
+  bool unarchive = false;
 };
 
 struct HistoryArgs {
@@ -153,6 +170,6 @@ struct CheckArgs {
 // The alternative identifies the command.
 using Arguments = std::variant<MigrateArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs, SidecarArgs, StatusArgs,
                                TargetArgs, HistoryArgs, GuardArgs, SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs,
-                               AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs>;
+                               AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
 
 }  // namespace syzygy::cli

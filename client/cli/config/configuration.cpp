@@ -125,11 +125,12 @@ std::string read_severities(const toml::table& file, std::vector<std::pair<std::
   return {};
 }
 
-// Accepts lock-timeout, the spelling of flags and of the daemon's file, for lock_timeout.
+// Accepts lock-timeout, the spelling of flags and of the daemon's file, for lock_timeout. A section such as
+// [can-deploy] keeps the name of its command.
 void spell_keys(toml::table& table) {
   std::vector<std::string> others;
   for (const auto& [key, value] : table) {
-    if (key.str().find('-') != std::string_view::npos) others.emplace_back(key.str());
+    if (!value.is_table() && key.str().find('-') != std::string_view::npos) others.emplace_back(key.str());
   }
   for (const std::string& key : others) {
     std::string ours = key;

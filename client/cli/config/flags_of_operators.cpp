@@ -28,8 +28,12 @@ void declare_status(CLI::App& app, Commands& commands, Settings& s) {
 
 void declare_target(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<TargetArgs>("target");
-  CLI::App* target = app.add_subcommand("target", "Pin a quorum, excuse a party, rebind a target");
+  CLI::App* target = app.add_subcommand("target", "List, configure, rebind or archive targets");
   target->require_subcommand(1);
+  Flags* list_flags = add_command(commands, *target, "list", "List the daemon's targets").second;
+  list_flags->yes("--all", args.list_all, "Include archived targets");
+  add_daemon(*list_flags, s);
+  add_output(*list_flags, s);
   auto [set, set_flags] =
       add_command(commands, *target, "set", "Pin a target's quorum or list of clusters in the daemon");
   set->add_option("target", s.target, "The target")->required();
@@ -38,8 +42,17 @@ void declare_target(CLI::App& app, Commands& commands, Settings& s) {
   set_flags->yes("--clear", args.clear_pin, "Remove the pin");
   add_decision(*set_flags, s);
   auto [excuse, excuse_flags] = add_command(commands, *target, "excuse", "Temporarily stop waiting for a party");
-  excuse->add_option("target", s.target, "The target")->required();
-  excuse->add_option("party", args.excuse_party, "The party to excuse")->required();
+  excuse->add_option("names", args.excuse_names, "The target and the party to excuse; with --target, only the party")
+      ->required();
+  // Not read from the environment, which must not replace a target that is given by position.
+  excuse->add_option("--target", s.target, "The target")->type_name("TEXT");
+  excuse->callback([&args, &s] {
+    if (args.excuse_names.size() != (s.target.empty() ? 2U : 1U)) {
+      throw CLI::ValidationError("target excuse", "pass either TARGET PARTY, or PARTY --target TARGET");
+    }
+    if (s.target.empty()) s.target = args.excuse_names.front();
+    args.excuse_party = args.excuse_names.back();
+  });
   excuse_flags->duration("--for", args.excuse_for, "Duration of the excuse, e.g. 2h");
   excuse_flags->yes("--end", args.excuse_end, "End the excuse now");
   excuse_flags->yes("--new-name", args.new_name, "Accept a party name that has never joined this target");
@@ -49,6 +62,11 @@ void declare_target(CLI::App& app, Commands& commands, Settings& s) {
   rebind->add_option("target", s.target, "The target")->required();
   add_database(*rebind_flags, s);
   add_decision(*rebind_flags, s);
+  auto [archive, archive_flags] = add_command(commands, *target, "archive",
+                                              "Hide an unused target from lists; its state and fencing token are kept");
+  archive->add_option("target", s.target, "The target")->required();
+  archive_flags->yes("--undo", args.unarchive, "List it again; the next run or instance also does that");
+  add_decision(*archive_flags, s);
 }
 
 void declare_history(CLI::App& app, Commands& commands, Settings& s) {
@@ -107,7 +125,8 @@ void declare_guard(CLI::App& app, Commands& commands, Settings& s) {
 
 void declare_sever(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<SeverArgs>("sever");
-  auto [sub, flags] = add_command(commands, app, "sever", "Abort a waiting or running round (alias: abort)");
+  auto [sub, flags] =
+      add_command(commands, app, "sever", "Abort a waiting or running round, and end the votes for it (alias: abort)");
   add_target(*flags, s);
   flags->text("--round", args.round, "The round [the running one, else all waiting ones]");
   add_decision(*flags, s);

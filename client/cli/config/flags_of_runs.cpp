@@ -1,4 +1,4 @@
-// Commands that run migrations or wait for them: migrate, exec, wait, vote, presence, sidecar.
+// Commands that run migrations or wait for them: migrate, exec, wait, can-deploy, vote, presence, sidecar.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
@@ -108,12 +108,42 @@ void declare_wait(CLI::App& app, Commands& commands, Settings& s) {
       ->one_of("--on-failure", args.on_failure, "What to do if the migrations fail: wait for the next attempt, or fail",
                {"wait", "fail"})
       ->capture_default_str();
+  const Flags::Group compatibility(*flags, "Compatibility");
+  flags->text("--release", s.release, "The image's release; the daemon records the migrations in --dir as its set");
+  flags->yes("--fail-on-incompatible", args.fail_on_incompatible,
+             "Exit 65 instead of warning if --dir lacks a post-deploy migration that is applied");
   sub->footer(R"(Examples:
   syzygy wait --target orders --dir /migrations --pre-deploy           # in an init container; needs no database privileges
   syzygy wait ... --database postgresql://reader@db/orders             # also works while the daemon is down
   python manage.py migrate --pre-deploy --plan | syzygy wait --target orders --steps-file -
 
-Exit codes: 0 applied; 69 daemon unreachable; 80 a migration failed; 81 no run started in time; 85 still being applied; 86 held by the release gate.)");
+Exit codes: 0 applied; 65 a different migration was applied under one of the image's IDs, or the image is incompatible;
+69 daemon unreachable; 80 a migration failed; 81 no run started in time; 85 still being applied; 86 held by the release gate.)");
+}
+
+void declare_can_deploy(CLI::App& app, Commands& commands, Settings& s) {
+  auto& args = commands.arguments_of<CanDeployArgs>("can-deploy");
+  auto [sub, flags] = add_command(commands, app, "can-deploy", "Check whether a release can run on the current schema");
+  add_target(*flags, s);
+  flags->text("--release", s.release,
+              "A release that the daemon knows. Takes precedence over SYZYGY_DIR and dir in syzygy.toml");
+  add_output(*flags, s);
+  add_directory(*flags, s);
+  add_dialect(*flags, s);
+  add_stages(*flags, s);
+  add_database(*flags, s);
+  add_daemon(*flags, s);
+  // Runs before unset flags are filled from the environment and syzygy.toml.
+  sub->callback([&args, &s] {
+    args.release_given = !s.release.empty();
+    args.directory_given = !s.dir.empty() || !s.database.empty();
+  });
+  sub->footer(R"(Examples:
+  syzygy can-deploy --target orders --release v41                               # before a rollback
+  syzygy can-deploy --target orders --dir migrations                            # a release that the daemon has not seen
+  syzygy can-deploy --dir migrations --database postgresql://reader@db/orders   # without the daemon
+
+Exit codes: 0 safe; 65 not safe; 66 database unreachable; 69 daemon unreachable; 86 the daemon does not know the release or the history.)");
 }
 
 void declare_vote(CLI::App& app, Commands& commands, Settings& s) {
@@ -142,7 +172,7 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
     add_decision(*its, s);
     return std::pair<CLI::App*, Flags*>(sub, its);
   };
-  add("list", "List instances by party and release (the default)");
+  add("list", "List each region's release, vote and instances (the default)");
   CLI::App* gone = add("confirm-gone", "Confirm that instances which do not report have stopped").first;
   gone->add_option("who", args.who, "A silent instance, or a party for all of its silent instances");
   gone->add_flag("--unreported", args.unreported,
@@ -154,12 +184,33 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
   exempt->add_option("who", args.who, "The party")->required();
   exempt_flags->duration("--for", args.exempt_for, "Duration of the exemption, e.g. 24h");
   exempt_flags->yes("--end", args.end, "End the exemption now");
-  Flags* gate_flags = add("gate", "Set the release gate's mode, or open it for the waiting rounds").second;
+  exempt_flags->yes("--new-name", args.new_name, "Accept a party name that this target does not know yet");
+  auto [compatible, compatible_flags] =
+      add("compatible", "Declare that a release, such as another service's, does not use what the migrations remove");
+  compatible->add_option("who", args.who, "The release, or a prefix of release names followed by *")->required();
+  compatible_flags->yes("--always", args.always, "Also for future migrations [only those that are known now]");
+  compatible_flags->yes("--end", args.end, "Remove the declaration");
+  auto [gate, gate_flags] = add("gate", "Override, pause or configure the release gate");
+  const Flags::Group actions(*gate_flags, "Action (exactly one)");
+  gate_flags->yes("--open", args.open_gate,
+                  "Let the waiting migrations run despite the instances that are running now, for at most 24 hours");
+  gate_flags->yes("--close", args.close_gate, "End the override that --open made");
+  gate_flags->yes("--pause", args.pause, "Hold all post-deploy migrations, for example during an incident");
+  gate_flags->yes("--resume", args.resume, "End the pause");
+  gate_flags
+      ->duration("--expire-after", args.expire_after,
+                 "Count a silent instance as stopped after this long, for example on spot nodes. 0: never")
+      ->each([&args](const std::string&) { args.sets_expiry = true; });
   gate_flags->one_of(
       "--mode", args.gate_mode,
       "enforce: hold post-deploy migrations while old code runs; warn: only report it; off: do not check",
       {"enforce", "warn", "off"});
-  gate_flags->yes("--open", args.open_gate, "Let the waiting rounds pass, even if old code is running");
+  gate->footer(R"(Examples:
+  syzygy presence gate --pause --target orders --reason "incident 4711"
+  syzygy presence gate --expire-after 15m --target orders --reason "spot nodes"
+  syzygy presence gate --mode warn --target orders --reason "adding sidecars"
+
+--open can drop a column that running code still uses. Check the instances first with syzygy presence.)");
 }
 
 void declare_sidecar(CLI::App& app, Commands& commands, Settings& s) {
@@ -193,6 +244,7 @@ void declare_runs(CLI::App& app, Commands& commands, Settings& s) {
   declare_migrate(app, commands, s);
   declare_exec(app, commands, s);
   declare_wait(app, commands, s);
+  declare_can_deploy(app, commands, s);
   declare_vote(app, commands, s);
   declare_presence(app, commands, s);
   declare_sidecar(app, commands, s);

@@ -76,4 +76,17 @@ int exit_code(WaitsFor waited_for) {
   return kExitDaemon;
 }
 
+int exit_code(const v1::Compatibility& answer) {
+  switch (answer.kind()) {
+    case v1::Compatibility::KIND_COMPATIBLE:
+      return kExitOk;
+    case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
+    case v1::Compatibility::KIND_LACKS_APPLIED:
+    case v1::Compatibility::KIND_NEEDS_PENDING:
+      return kExitPlan;
+    default:
+      return kExitGate;
+  }
+}
+
 }  // namespace syzygy::cli

@@ -31,5 +31,7 @@ int exit_code(const Error& error);
 int plan_exit_code(const Error& error);
 int exit_code(const happening::Finished& finished);
 int exit_code(WaitsFor waited_for);
+// For `can-deploy`: safe, kExitPlan if not safe, or kExitGate if that is unknown.
+int exit_code(const v1::Compatibility& answer);
 
 }  // namespace syzygy::cli

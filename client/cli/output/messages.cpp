@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "base/name.h"
+#include "client/cli/output/gate_report.h"
 
 namespace syzygy::cli {
 namespace {
@@ -60,6 +61,7 @@ std::string gathering_line(const v1::Target& target, const v1::Round& round) {
             safe(d.first_difference());
   }
   if (!round.waits_for().empty()) line += "; waiting: " + safe(round.waits_for());
+  if (round.gate().on_hold()) line += "; the hold ends at " + time_text(round.gate().opens_at());
   return line;
 }
 
@@ -129,13 +131,14 @@ std::string count_text(std::size_t steps, bool reverted) {
   return fmt::format("{} {}", steps, reverted ? "reverted" : "applied");
 }
 
-std::string summary_text(const v1::Round& round, const std::string& own_party, const std::string& deferred) {
+std::string summary_text(const v1::Round& round, const std::string& own_party, const std::string& deferred,
+                         std::size_t earlier) {
   const auto& steps = round.plan().steps();
   const v1::Outcome& outcome = round.outcome();
-  std::string text =
-      steps.empty() ? count_text(outcome.steps_done(), false)
-                    : count_text(static_cast<std::size_t>(steps.size()), steps[0].direction() == v1::DIRECTION_DOWN);
-  if (!outcome.applier_party().empty() && outcome.applier_party() != own_party)
+  std::string text = steps.empty() ? count_text(earlier + outcome.steps_done(), false)
+                                   : count_text(earlier + static_cast<std::size_t>(steps.size()),
+                                                steps[0].direction() == v1::DIRECTION_DOWN);
+  if (earlier == 0 && !outcome.applier_party().empty() && outcome.applier_party() != own_party)
     text += " by " + safe(outcome.applier_party());
   text += deferred;
   return outcome.message().empty() ? text : text + " (" + safe(outcome.message()) + ")";
@@ -212,7 +215,7 @@ std::string event_line(const v1::Event& event, const v1::Target&) {
     case v1::EVENT_KIND_RESYNC_ENDED:
       return "the target has resynchronised";
     case v1::EVENT_KIND_VOTE_STANDS:
-      return party + " stopped waiting; its vote is kept" + because();
+      return party + (event.round_id().empty() ? " " : " stopped waiting: ") + text;  // no round: nothing was pending
     case v1::EVENT_KIND_RELEASE_CAME:
       return "release " + text + " started in " + party;
     case v1::EVENT_KIND_RELEASE_GONE:
@@ -248,8 +251,14 @@ std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete)
     if (cause.has_next_attempt_at()) text += " The hold ends at " + minute(cause.next_attempt_at());
     if (cause.has_gives_up_at()) text += " Times out at " + minute(cause.gives_up_at());
   }
-  for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(safe(next.command()));
+  for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(next);
   return text;
+}
+
+std::string target_line(const v1::TargetSummary& target) {
+  const std::string state = target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state());
+  return fmt::format("{:<24} {:<14} {}", safe(target.name()), target.archived() ? "ARCHIVED" : state,
+                     safe(target.text()));
 }
 
 std::string target_report(const v1::Target& target, const CommandCompleter& complete) {
@@ -306,11 +315,8 @@ std::string target_report(const v1::Target& target, const CommandCompleter& comp
   if (target.has_last_round() && target.rounds().empty()) {
     out += "  last: " + time_text(target.last_round().ended_at()) + "  " + outcome_line(target.last_round()) + "\n";
   }
-  for (const auto& running : target.running()) {
-    out += fmt::format("  running: {} in {}, {} instance{}{}\n", safe(running.release()), safe(running.party()),
-                       running.live() + running.silent(), running.live() + running.silent() == 1 ? "" : "s",
-                       running.silent() == 0 ? "" : fmt::format(", {} of them silent", running.silent()));
-  }
+  for (const std::string& row : region_table(target)) out += "  " + row + "\n";
+  for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
   for (const auto& visit : target.visits()) {
     out += "  nothing pending: " + safe(visit.party()) + " at " + time_text(visit.at()) +
            (visit.last_step().empty() ? "" : ", has migrations up to " + safe(visit.last_step())) + "\n";

@@ -24,11 +24,14 @@ std::string resync_line(const v1::Resync& resync);
 
 // The daemon's explanation of a state and when it ends, followed by one line per suggested command. Empty for a 0.1.0
 // daemon. `complete` adds the connection flags to each command (see suggested_command.h).
-using CommandCompleter = std::function<std::string(const std::string& command)>;
+using CommandCompleter = std::function<std::string(const v1::NextCommand& next)>;
 std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete);
 
 // The output of `syzygy status` for one target.
 std::string target_report(const v1::Target& target, const CommandCompleter& complete);
+
+// A target's line in `syzygy status` and `syzygy target list`.
+std::string target_line(const v1::TargetSummary& target);
 
 // "applied by eu-west: 3 steps". outcome_text() keeps the line breaks of the applier's message.
 std::string outcome_line(const v1::Round& round);
@@ -38,8 +41,10 @@ std::string outcome_text(const v1::Round& round);
 std::string count_text(std::size_t steps, bool reverted);
 
 // The final line of `migrate` for a round that succeeded: "2 applied by eu-west, 1 deferred to post-deploy". It names
-// the applier unless that is `own_party`. `deferred` is from deferred_text().
-std::string summary_text(const v1::Round& round, const std::string& own_party, const std::string& deferred);
+// the applier unless that is `own_party`. `deferred` is from deferred_text(). `earlier` steps were applied as a prefix
+// of the same plan, possibly by other parties; they are counted too, and no applier is named then.
+std::string summary_text(const v1::Round& round, const std::string& own_party, const std::string& deferred,
+                         std::size_t earlier = 0);
 
 std::string duration_text(Duration duration);                  // "12 s", "3 min 20 s", "450 ms"
 std::string time_text(const google::protobuf::Timestamp& at);  // "2026-11-21 09:14:03 UTC"

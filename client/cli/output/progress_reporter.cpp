@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "base/shown.h"
+#include "base/escaping.h"
 #include "client/cli/output/messages.h"
 
 namespace syzygy::cli {

@@ -43,7 +43,7 @@ std::string round_flags(const Settings& settings) {
   std::string text = flag_text("--party", settings.party, "");
   if (settings.quorum) text += " --quorum " + std::to_string(*settings.quorum);
   for (const std::string& party : settings.expect) text += flag_text("--expect", party, "");
-  return text;
+  return text + flag_text("--release", settings.release, "");
 }
 
 // Which flags a suggested command needs. The first match wins, so "history adopt" must precede "history".
@@ -63,17 +63,20 @@ constexpr Advised kAdvised[] = {
     {"presence confirm-gone", true, false, false, false, true, true, true},
     {"presence forget", true, false, false, false, true, true, true},
     {"presence exempt", true, false, false, false, true, true, true},
+    {"presence compatible", true, false, false, false, true, true, true},
     {"presence gate", true, false, false, false, true, true, false},
     {"presence", true, false, false, false, true, false, false},
+    {"target list", false, false, false, false, true, false, false},
     {"migrate", true, true, true, true, true, false, false},
 };
 
 // Finds the end of the arguments that follow a command's name: flags, their values, and an id if it takes one.
 std::size_t end_of_arguments(std::string_view text, std::size_t at, bool takes_id) {
   static constexpr std::string_view kAlone[] = {
-      "--print",       "--pre-deploy",  "--post-deploy",    "--tls",  "--attest-stopped", "--attest-database-gone",
-      "--break-glass", "--ignore-gate", "--insecure-token", "--open", "--unreported",     "--end",
-      "--vote"};
+      "--print",       "--pre-deploy",  "--post-deploy",    "--tls",    "--attest-stopped", "--attest-database-gone",
+      "--break-glass", "--ignore-gate", "--insecure-token", "--open",   "--unreported",     "--end",
+      "--vote",        "--close",       "--pause",          "--resume", "--always",         "--all",
+      "--new-name"};
   bool wants_value = false;
   while (at < text.size() && text[at] == ' ') {
     std::size_t end = at + 1;
@@ -118,6 +121,10 @@ std::string daemon_flags(const Settings& settings) {
 }
 
 std::string error_text(const Settings& settings, const Error& error) {
+  if (error.reason == "TARGET_UNKNOWN") {
+    return "target " + legible(settings.target) +
+           " not found: no party has joined it and it has no settings. List the known targets with: syzygy target list";
+  }
   if (error.reason != "UNAUTHENTICATED" || settings.token_file.empty()) return error.message;
   return "the daemon rejected the token in " + legible(settings.token_file) +
          ": it is invalid or revoked. Pass a valid token with --token-file";
@@ -152,7 +159,8 @@ std::string complete_commands(const Settings& settings, const std::string& messa
     const bool of_daemon = command->words == "history" && given.contains("--target");
     add(command->database && !of_daemon && !settings.database.empty(), "--database", database_flags(settings));
     add(command->directory, "--dir", directory_flags(settings));
-    add(command->daemon || of_daemon, "--daemon", daemon_flags(settings));
+    const std::string connection = daemon_flags(settings);
+    add((command->daemon || of_daemon) && !given.contains(connection), "--daemon", connection);
     add(command->reason, "--reason", " --reason \"...\"");
     whole += message.substr(copied, end - copied) + lacks;
     copied = end;
@@ -182,6 +190,37 @@ std::string with_connection_flags(const std::string& command, const Settings& se
     rest.tls = false;
   }
   return text + daemon_flags(rest) + remark;
+}
+
+std::string complete_command(const v1::NextCommand& next, const Settings& settings) {
+  const auto& words = next.arguments();
+  if (words.empty()) return with_connection_flags(legible(next.command()), settings);
+  std::string text = "syzygy";
+  for (int i = 0; i < words.size(); ++i) {
+    if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !settings.database.empty()) {
+      text += database_flags(settings);
+      ++i;
+    } else if (words[i] == "...") {
+      text += " \"...\"";
+    } else {
+      text += " " + for_shell(legible(words[i]));
+    }
+  }
+  return text + daemon_flags(settings);
+}
+
+Settings settings_to_apply(Settings settings, const v1::Target& target, const std::string& step) {
+  // The name of another party's release would be redefined with this directory's migrations.
+  if (settings.release.empty() && !target.running().empty()) settings.release = "RELEASE";
+  for (const v1::Round& round : target.rounds()) {
+    const auto& steps = round.plan().steps();
+    if (round.state() != v1::ROUND_STATE_GATHERING || steps.empty() || steps.rbegin()->id() != step) continue;
+    settings.expect.assign(round.quorum().roster().begin(), round.quorum().roster().end());
+    settings.quorum.reset();
+    if (settings.expect.empty()) settings.quorum = round.quorum().parties();
+    break;
+  }
+  return settings;
 }
 
 std::string rebind_command(const Settings& settings, const std::string& reason) {

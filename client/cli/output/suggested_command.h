@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "client/cli/config/settings.h"
+#include "syzygy/v1/syzygy.pb.h"
 
 namespace syzygy::cli {
 
@@ -19,7 +20,7 @@ std::string connection_flags(const Settings& settings);
 // "syzygy target rebind NAME --database ... --reason ..." for the target and the database of these settings.
 std::string rebind_command(const Settings& settings, const std::string& reason);
 
-// The error's message. For a rejected token, it names the token file.
+// The error's message. For a rejected token, it names the token file; for an unknown target, `syzygy target list`.
 std::string error_text(const Settings& settings, const Error& error);
 
 // Completes each command that `message` suggests. For example, "syzygy history adopt" gets --target, --database and
@@ -28,8 +29,15 @@ std::string complete_commands(const Settings& settings, const std::string& messa
 
 // Adds the daemon's connection flags to a single suggested command, and fills in its "--database URL" placeholder.
 std::string with_connection_flags(const std::string& command, const Settings& settings);
+
+// The same for a command that the daemon suggests. It is built from the arguments; an older daemon sends only the text.
+std::string complete_command(const v1::NextCommand& next, const Settings& settings);
 inline auto command_completer(const Settings& settings) {
-  return [&settings](const std::string& command) { return with_connection_flags(command, settings); };
+  return [&settings](const v1::NextCommand& next) { return complete_command(next, settings); };
 }
+
+// The settings with which to complete `syzygy migrate --to STEP`. If a round is already waiting with that plan, the
+// command must pass its quorum, and where instances report, it must name a release.
+Settings settings_to_apply(Settings settings, const v1::Target& target, const std::string& step);
 
 }  // namespace syzygy::cli

@@ -3,18 +3,6 @@
 namespace syzygy::cli {
 namespace {
 
-v1::Stage stage_to_proto(Stage stage) {
-  switch (stage) {
-    case Stage::kPreDeploy:
-      return v1::STAGE_PRE_DEPLOY;
-    case Stage::kPostDeploy:
-      return v1::STAGE_POST_DEPLOY;
-    case Stage::kUnknown:
-      return v1::STAGE_UNKNOWN;
-  }
-  return v1::STAGE_UNKNOWN;
-}
-
 Stage stage_from_proto(v1::Stage stage) {
   if (stage == v1::STAGE_PRE_DEPLOY) return Stage::kPreDeploy;
   return stage == v1::STAGE_POST_DEPLOY ? Stage::kPostDeploy : Stage::kUnknown;
@@ -29,6 +17,25 @@ v1::TargetOutcome outcome_to_proto(const migration::OutcomeRow& row) {
 }
 
 }  // namespace
+
+v1::Stage stage_to_proto(Stage stage) {
+  switch (stage) {
+    case Stage::kPreDeploy:
+      return v1::STAGE_PRE_DEPLOY;
+    case Stage::kPostDeploy:
+      return v1::STAGE_POST_DEPLOY;
+    case Stage::kUnknown:
+      return v1::STAGE_UNKNOWN;
+  }
+  return v1::STAGE_UNKNOWN;
+}
+
+google::protobuf::Duration duration_to_proto(Duration duration) {
+  google::protobuf::Duration out;
+  out.set_seconds(duration.count() / 1'000);
+  out.set_nanos(static_cast<std::int32_t>(duration.count() % 1'000 * 1'000'000));
+  return out;
+}
 
 v1::Plan to_proto(const Plan& plan) {
   v1::Plan out;

@@ -11,6 +11,9 @@
 
 namespace syzygy::cli {
 
+v1::Stage stage_to_proto(Stage stage);
+google::protobuf::Duration duration_to_proto(Duration duration);
+
 v1::Plan to_proto(const Plan& plan);
 Plan from_proto(const TargetName& target, const v1::Plan& plan);
 

@@ -284,11 +284,14 @@ struct RoundLoop {
       out.plan_hash = finished.round->plan_hash();
       out.applier_party = finished.round->outcome().applier_party();
       out.token = finished.round->outcome().token();
+      out.steps_done = finished.round->state() == v1::ROUND_STATE_SUCCEEDED
+                           ? static_cast<std::size_t>(finished.round->plan().steps_size())
+                           : std::size_t{finished.round->outcome().steps_done()};
       out.message = outcome_text(with_own_error(*finished.round));
       if (finished.ending == happening::Ending::kIndeterminate) {
         const v1::Cause& known = finished.round->cause();
         if (!known.next().empty()) {
-          out.message += "\n" + cause_text(known, command_completer(settings));
+          out.cause = cause_text(known, command_completer(settings));
         } else {
           out.message += "; next: syzygy resolve --target " + for_shell(settings.target);
           if (settings.database.empty()) {
@@ -297,9 +300,12 @@ struct RoundLoop {
         }
       }
     }
-    if (finished.ending == happening::Ending::kVoted) {
-      out.message = "voted" + (finished.round ? ", " + votes_text(*finished.round) : std::string());
+    if (finished.ending == happening::Ending::kVoted && finished.round) {
+      out.message = "voted, " + votes_text(*finished.round);
       out.applier_party.clear();
+    } else if (finished.ending == happening::Ending::kVoted) {  // only a replaced vote enters no round
+      out.outcome = "vote_replaced";
+      out.message = "this vote was replaced and no longer counts; the party's later vote does";
     }
     if (finished.ending == happening::Ending::kNothingPending) out.message = "nothing to do: no migration is pending";
     if (finished.ending == happening::Ending::kAlreadyApplied && out.message.empty()) {
@@ -358,13 +364,12 @@ struct RoundLoop {
     if (reached.view != nullptr) {
       const v1::Round* round = find_round(*reached.view, reached.round);
       if (round != nullptr) out.message += ": " + round_line(*reached.view, *round);
-      if (out.exit_code == kExitGate && round != nullptr && round->gate().unconfirmed()) {
-        out.message += "\n" + cause_text(without_deadline(round->cause()), command_completer(settings));
+      if (out.exit_code == kExitGate && round != nullptr) {
+        out.cause = cause_text(without_deadline(round->cause()), command_completer(settings));
       }
       // Uses the last cause seen while waiting, because the round may have ended since.
       if (out.exit_code == kExitNoQuorum || out.exit_code == kExitDisagree) {
-        if (!cause.text().empty())
-          out.message += "\n" + cause_text(without_deadline(cause), command_completer(settings));
+        out.cause = cause_text(without_deadline(cause), command_completer(settings));
       }
     }
     if (reached.waits_for == WaitsFor::kDaemon && !reached.contact) {
@@ -443,15 +448,22 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
 }
 
 int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings) {
-  const std::string message = complete_commands(settings, ended.message);
+  const std::string message =
+      complete_commands(settings, ended.message) + (ended.cause.empty() ? "" : "\n" + ended.cause);
   reporter.say(message);
   if (settings.result_file.empty()) return ended.exit_code;
   boost::json::object result{
-      {"outcome", ended.outcome},     {"exit_code", ended.exit_code},
-      {"message", message},           {"target", settings.target},
-      {"party", settings.party},      {"round", ended.round_id},
-      {"plan_hash", ended.plan_hash}, {"applier", ended.applier_party},
-      {"token", ended.token},         {"by_this_process", ended.by_this_process},
+      {"outcome", ended.outcome},
+      {"exit_code", ended.exit_code},
+      {"message", message},
+      {"target", settings.target},
+      {"party", settings.party},
+      {"round", ended.round_id},
+      {"plan_hash", ended.plan_hash},
+      {"applier", ended.applier_party},
+      {"token", ended.token},
+      {"by_this_process", ended.by_this_process},
+      {"steps_done", ended.steps_done},
   };
   std::ofstream file(settings.result_file, std::ios::trunc);
   file << boost::json::serialize(result) << "\n";

@@ -64,6 +64,8 @@ struct Ended {
   std::uint64_t token = 0;
   bool by_this_process = false;
   std::optional<v1::Round> round = std::nullopt;  // set if the daemon reported the round's outcome
+  std::size_t steps_done = 0;  // of this process's plan, by any party, including a prefix before the last round
+  std::string cause = {};      // the daemon's explanation and its completed commands, printed below the message
 };
 
 Ended drive(Session& session, Runner& runner, const Context& context);

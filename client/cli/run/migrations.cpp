@@ -13,7 +13,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
 #include "migration/plan/stage_order.h"
-#include "migration/rules/own_words.h"
+#include "migration/rules/tool_syntax.h"
 #include "migration/source/files.h"
 #include "migration/source/formats.h"
 #include "migration/stage/unmatched.h"

@@ -1,0 +1,147 @@
+// syzygy can-deploy: checks whether a release can run on the current schema. It changes nothing.
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+
+#include "base/name.h"
+#include "client/cli/commands/awaited.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/commands/history_reader.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/compatibility.h"
+#include "client/cli/run/manifest.h"
+#include "client/cli/run/migrations.h"
+
+namespace syzygy::cli {
+namespace {
+
+class DeployCheck {
+ public:
+  explicit DeployCheck(const Context& context) : context_(context), s_(context.settings) {}
+
+  int by_name() {
+    release_ = s_.release;
+    if (const int code = connect()) return code;
+    v1::CheckReleaseRequest request;
+    request.set_release(release_);
+    return ask(std::move(request));
+  }
+
+  int by_directory() {
+    std::vector<std::string> notes;
+    const auto directory = read_directory(s_.dir, source_options(s_, &notes));
+    for (const std::string& note : notes) context_.reporter.say(note);
+    if (!directory) return cannot_plan(directory.error());
+    PlanRequest request = plan_request(s_);
+    request.stage = PlanStage::kPreDeploy;
+    return s_.database.empty() ? with_daemon(*directory, request) : with_database(*directory, request);
+  }
+
+ private:
+  int connect() {
+    if (const int missing = require(context_, s_.target, "--target", "orders-prod")) return missing;
+    int code = 0;
+    client_ = open_client(context_, code);
+    return code;
+  }
+
+  [[nodiscard]] Bound call_bound() const { return {plus(BootClock::now(), s_.connect_timeout), &context_.stop}; }
+
+  int with_daemon(const std::vector<Migration>& directory, const PlanRequest& plan) {
+    if (const int code = connect()) return code;
+    v1::GetTargetRequest get;
+    get.set_target(s_.target);
+    const auto seen = client_->get_target(get, call_bound());
+    if (!seen) return refused(seen.error());
+    const auto lack = awaited_of(directory, plan)->lacks(seen->target());
+    if (!lack) return cannot_plan(lack.error());
+    const auto manifest = manifest_of(directory, lack->stages);
+    if (!manifest) return cannot_list();
+    v1::CheckReleaseRequest request;
+    *request.mutable_manifest() = *manifest;
+    return ask(std::move(request));
+  }
+
+  [[nodiscard]] int with_database(const std::vector<Migration>& directory, const PlanRequest& plan) const {
+    HistoryReader reader(context_, directory, plan);
+    const auto lack = reader.look();
+    if (!reader.history()) return cannot_plan(lack.error());
+    const auto manifest = manifest_of(directory, lack ? lack->stages : StageHints{});
+    const auto applied = applied_list_of(*reader.history());
+    if (!manifest || !applied) return cannot_list();
+    const v1::Compatibility answer = compatibility_of(*manifest, *applied, release_);
+    // Without a plan, the pending migrations are unknown.
+    if (!lack && answer.kind() == v1::Compatibility::KIND_COMPATIBLE) return cannot_plan(lack.error());
+    return print(answer, compatibility_text(answer));
+  }
+
+  [[nodiscard]] int ask(v1::CheckReleaseRequest request) const {
+    request.set_target(s_.target);
+    const auto response = client_->check_release(request, call_bound());
+    if (!response) return refused(response.error());
+    return print(response->compatibility(), compatibility_text(response->compatibility()));
+  }
+
+  [[nodiscard]] int refused(const Error& error) const {
+    if (error.reason == "TARGET_UNKNOWN") {
+      return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY, complete_commands(s_, error_text(s_, error)));
+    }
+    if (error.code != ErrorCode::kUnimplemented) return fail(context_, error);
+    return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY,
+                       "the daemon does not support can-deploy; upgrade syzygyd, or pass --dir and --database to check "
+                       "the database directly");
+  }
+
+  [[nodiscard]] int cannot_plan(const Error& error) const {
+    return fail(context_, plan_exit_code(error), error.message);
+  }
+
+  [[nodiscard]] int cannot_list() const {
+    return cannot_tell(v1::Compatibility::KIND_UNKNOWN_RELEASE,
+                       fmt::format("cannot compare more than {} migrations, or an ID longer than {} bytes",
+                                   kPlanStepsMax, kNameBytesMax));
+  }
+
+  [[nodiscard]] int cannot_tell(v1::Compatibility::Kind kind, const std::string& why) const {
+    v1::Compatibility answer;
+    answer.set_kind(kind);
+    return print(answer, why);
+  }
+
+  [[nodiscard]] int print(const v1::Compatibility& answer, const std::string& message) const {
+    const int code = exit_code(answer);
+    if (s_.output == "json") {
+      const std::string kind = v1::Compatibility::Kind_Name(answer.kind());
+      const boost::json::object result{{"target", s_.target}, {"release", release_},   {"safe", code == kExitOk},
+                                       {"kind", kind},        {"step", answer.step()}, {"message", message}};
+      fmt::print("{}\n", boost::json::serialize(result));
+    } else {
+      fmt::print("{}: {}\n", code == kExitOk ? "safe" : code == kExitPlan ? "not safe" : "unknown", legible(message));
+    }
+    return code;
+  }
+
+  const Context& context_;
+  const Settings& s_;
+  std::string release_;  // empty for a directory, which need not belong to SYZYGY_RELEASE
+  std::shared_ptr<Client> client_;
+};
+
+}  // namespace
+
+int run_command(const Context& context, const CanDeployArgs& args) {
+  const Settings& s = context.settings;
+  if (args.release_given && args.directory_given) {
+    return fail(context, kExitUsage,
+                "--release cannot be combined with --dir or --database: pass --release to check a release that the "
+                "daemon knows, or --dir to check a directory");
+  }
+  if (!s.release.empty() && !args.directory_given) return DeployCheck(context).by_name();
+  if (s.dir.empty()) {
+    return fail(context, kExitUsage, "nothing to check: pass --release NAME, or --dir with the release's migrations");
+  }
+  return DeployCheck(context).by_directory();
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,38 @@
+#include "client/cli/commands/history_reader.h"
+
+#include <utility>
+
+#include "client/cli/run/migrations.h"
+
+namespace syzygy::cli {
+
+HistoryReader::HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request)
+    : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
+  request_.allow_out_of_order = true;
+}
+
+Result<Lack> HistoryReader::look() {
+  history_.reset();
+  if (target_ == nullptr) {
+    auto opened = migration::open_target(context_.settings.database, options_);
+    if (!opened) return std::unexpected(opened.error());
+    target_ = std::move(*opened);
+  }
+  const auto snapshot = target_->snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
+    return std::unexpected(*refusal);
+  // An application may read the schema without having it first on its path.
+  if (snapshot->other_schema && snapshot->other_schema->excluded)
+    return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
+  if (auto refusal = migration::refuses_unadopted(*snapshot, migration::known_steps(directory_)))
+    return std::unexpected(*refusal);
+  history_ = migration::applied_steps(*snapshot);
+  PlanRequest request = request_;
+  request.beginning = snapshot->beginning;
+  const auto plan = make_plan(directory_, *history_, request);
+  if (!plan) return std::unexpected(plan.error());
+  return lack_of(*plan);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,35 @@
+// history_reader.h - compares a migrations directory with the history in --database, which is authoritative and needs
+// no daemon. It only reads. Belongs to one thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "applier/target.h"
+#include "client/cli/commands/awaited.h"
+#include "client/cli/commands/commands.h"
+
+namespace syzygy::cli {
+
+class HistoryReader {
+ public:
+  // `context` and `directory` must outlive it.
+  HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request);
+
+  // Connects if necessary, and reads the history. Errors: those of the database and of make_plan().
+  Result<Lack> look();
+
+  // The history from the last look(), even if planning then failed. nullopt if it could not be read.
+  [[nodiscard]] const std::optional<std::vector<AppliedStep>>& history() const { return history_; }
+
+ private:
+  const Context& context_;
+  const std::vector<Migration>& directory_;
+  PlanRequest request_;
+  const migration::TargetOptions options_;
+  std::unique_ptr<migration::Target> target_;
+  std::optional<std::vector<AppliedStep>> history_;
+};
+
+}  // namespace syzygy::cli

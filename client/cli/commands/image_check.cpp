@@ -1,0 +1,60 @@
+#include "client/cli/commands/image_check.h"
+
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/compatibility.h"
+#include "client/cli/run/manifest.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kRecordReleaseWithin{2'000};  // recording the release must not delay the pod for longer
+
+Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client& client, const v1::Manifest& manifest,
+                                                 bool record) {
+  const Settings& s = context.settings;
+  v1::CheckReleaseRequest request;
+  request.set_target(s.target);
+  request.set_release(s.release);
+  *request.mutable_manifest() = manifest;
+  request.set_record(record);
+  const Duration limit = record ? kRecordReleaseWithin : s.connect_timeout;
+  return client.check_release(request, Bound{plus(BootClock::now(), limit), &context.stop});
+}
+
+int report_image(const Context& context, const WaitArgs& args, const v1::Compatibility& answer) {
+  const bool lacks = answer.kind() == v1::Compatibility::KIND_LACKS_APPLIED;
+  if (answer.kind() == v1::Compatibility::KIND_CHECKSUM_DIFFERS || (lacks && args.fail_on_incompatible)) {
+    return fail(context, kExitPlan, compatibility_text(answer));
+  }
+  if (lacks) context.reporter.warn(compatibility_text(answer));
+  return kExitOk;
+}
+
+}  // namespace
+
+int check_image(const Context& context, const WaitArgs& args, const v1::Manifest& manifest,
+                const std::optional<std::vector<AppliedStep>>& history, std::shared_ptr<Client> client) {
+  const std::string& release = context.settings.release;
+  int code = 0;
+  if (client == nullptr && (!history || !release.empty())) client = open_client(context, code);
+  if (history) {
+    if (client != nullptr && !release.empty()) static_cast<void>(ask_about_image(context, *client, manifest, true));
+    const auto applied = applied_list_of(*history);
+    if (!applied) return kExitOk;
+    return report_image(context, args, compatibility_of(manifest, *applied, release));
+  }
+  if (client == nullptr) return code;
+
+  auto answer = ask_about_image(context, *client, manifest, !release.empty());
+  // Recording needs the daemon's store, but the check alone also works during a store outage.
+  if (!answer && !release.empty() && may_heal(answer.error())) {
+    answer = ask_about_image(context, *client, manifest, false);
+  }
+  if (answer) return report_image(context, args, answer->compatibility());
+  if (answer.error().code == ErrorCode::kUnimplemented) return kExitOk;  // an older daemon
+  if (args.fail_on_incompatible) return fail(context, answer.error());
+  context.reporter.warn("could not check that this image is compatible with the schema: " + answer.error().message);
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,19 @@
+// image_check.h - the last step of `syzygy wait`: checks that the image is compatible with the schema, and records its
+// migrations as the set of --release.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "client/cli/commands/commands.h"
+#include "migration/plan/plan.h"
+
+namespace syzygy::cli {
+
+// Prints what is wrong, and returns the exit code. `history`, if the database was read, decides instead of the daemon.
+// `client` is null if none has been opened yet.
+int check_image(const Context& context, const WaitArgs& args, const v1::Manifest& manifest,
+                const std::optional<std::vector<AppliedStep>>& history, std::shared_ptr<Client> client);
+
+}  // namespace syzygy::cli

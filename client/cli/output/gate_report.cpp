@@ -1,0 +1,124 @@
+#include "client/cli/output/gate_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+#include "base/name.h"
+#include "client/cli/output/messages.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr std::size_t kRegionColumns = 5;
+constexpr int kWaiverNamesMax = 5;  // per list; JSON output has all of them
+
+using RegionRow = std::array<std::string, kRegionColumns>;
+
+// An older daemon sends only the running instances.
+std::vector<v1::Region> regions_in(const v1::Target& target) {
+  std::vector<v1::Region> regions(target.regions().begin(), target.regions().end());
+  if (!regions.empty()) return regions;
+  for (const v1::Running& running : target.running()) {
+    if (regions.empty() || regions.back().party() != running.party()) regions.emplace_back().set_party(running.party());
+    *regions.back().add_running() = running;
+  }
+  return regions;
+}
+
+std::string vote_cell(const v1::Region& region, const google::protobuf::Timestamp& now) {
+  if (region.excused()) return "excused";
+  if (!region.has_voted_at()) return "";
+  if (region.vote_until().seconds() <= now.seconds()) return "ended";
+  return region.vote_release().empty() ? "yes" : region.vote_release();
+}
+
+std::string instances_cell(const v1::Region& region) {
+  std::string cell;
+  for (const v1::Running& running : region.running()) {
+    cell += fmt::format("{}{}: {} running", cell.empty() ? "" : "; ", running.release(), running.live());
+    if (running.silent() > 0) cell += fmt::format(", {} silent", running.silent());
+  }
+  if (region.rejected()) cell += cell.empty() ? "reports rejected" : "; reports rejected";
+  return cell;
+}
+
+std::string waiver_names(const google::protobuf::RepeatedPtrField<std::string>& names) {
+  std::string list;
+  for (int i = 0; i < std::min(names.size(), kWaiverNamesMax); ++i) list += (i == 0 ? "" : ", ") + names[i];
+  return names.size() > kWaiverNamesMax ? list + " and more" : list;
+}
+
+std::string waiver_author(const v1::Waiver& waiver) { return " (" + waiver.actor() + ": " + waiver.reason() + ")"; }
+
+std::string override_note(const v1::Waiver& waiver) {
+  std::string note =
+      fmt::format("override: until {}, {} may run despite {} instance{}", time_text(waiver.until()),
+                  waiver_names(waiver.steps()), waiver.instance_count(), waiver.instance_count() == 1 ? "" : "s");
+  if (!waiver.instances().empty()) note += " [" + waiver_names(waiver.instances()) + "]";
+  if (!waiver.parties().empty()) note += " and without reports from " + waiver_names(waiver.parties());
+  return note + waiver_author(waiver);
+}
+
+}  // namespace
+
+std::vector<std::string> region_table(const v1::Target& target) {
+  std::vector<RegionRow> rows;
+  for (const v1::Region& region : regions_in(target)) {
+    const std::string blocks = region.blocks_step().empty() ? "" : region.blocks_step() + ": " + region.blocks();
+    rows.push_back(
+        RegionRow{region.party(), region.release(), vote_cell(region, target.now()), instances_cell(region), blocks});
+  }
+  if (rows.empty()) return {};
+  rows.insert(rows.begin(), RegionRow{"REGION", "RELEASE", "VOTE", "INSTANCES", "BLOCKS"});
+  std::array<std::size_t, kRegionColumns> widths{};
+  for (RegionRow& row : rows) {
+    for (std::size_t i = 0; i < kRegionColumns; ++i) {
+      row[i] = row[i].empty() ? "-" : legible(row[i]);
+      widths[i] = std::max(widths[i], row[i].size());
+    }
+  }
+  std::vector<std::string> lines;
+  for (const RegionRow& row : rows) {
+    std::string line;
+    for (std::size_t i = 0; i + 1 < kRegionColumns; ++i) line += fmt::format("{:<{}}  ", row[i], widths[i]);
+    lines.push_back(line + row.back());
+  }
+  return lines;
+}
+
+std::vector<std::string> gate_notes(const v1::Target& target) {
+  std::vector<std::string> notes;
+  const auto add = [&](const std::string& note) { notes.push_back(legible(note)); };
+  for (const v1::Running& running : target.running()) {
+    if (running.has_incompatible()) add("incompatible: in " + running.party() + ", " + running.incompatible().text());
+  }
+  if (target.gate_mode() == v1::GATE_MODE_WARN) {
+    add("the release gate's mode is warn: old code is reported, but does not block migrations (" +
+        target.gate_reason() + ")");
+  }
+  if (target.gate_mode() == v1::GATE_MODE_OFF) {
+    add("the release gate's mode is off: running releases are not checked (" + target.gate_reason() + ")");
+  }
+  if (target.has_paused()) {
+    add("paused: no post-deploy migration runs, since " + time_text(target.paused().at()) +
+        waiver_author(target.paused()));
+  }
+  if (target.has_gate_override()) add(override_note(target.gate_override()));
+  if (target.has_expire_after()) {
+    const Duration after{target.expire_after().seconds() * 1'000 + target.expire_after().nanos() / 1'000'000};
+    add("expiry: silent instances count as stopped after " + duration_text(after));
+  }
+  for (const v1::Excuse& exempt : target.exempt()) {
+    add(exempt.party() + " is exempt from reporting until " + time_text(exempt.until()) + " (" + exempt.reason() + ")");
+  }
+  for (const v1::Waiver& declared : target.compatible()) {
+    add("compatible: release " + declared.release() + " with " +
+        (declared.all_steps() ? "all migrations" : waiver_names(declared.steps())) + waiver_author(declared));
+  }
+  return notes;
+}
+
+}  // namespace syzygy::cli
