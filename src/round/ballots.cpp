@@ -82,10 +82,11 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked)
 }
 
 bool end_ballot(Draft& draft, Ballot& ballot) {
-  if (!ballot.is_current(draft.now)) return false;
-  ballot.voter.vote_until = draft.now;
+  // Also of an expired ballot, whose steps would otherwise be reported as waiting for a new vote.
   ballot.steps = {};
   ballot.since.clear();
+  if (!ballot.is_current(draft.now)) return false;
+  ballot.voter.vote_until = draft.now;
   return true;
 }
 
@@ -96,8 +97,8 @@ void end_ballots(Draft& draft) {
 void end_ballots_for(Draft& draft, const Plan& plan) {
   if (!takes_ballots(plan) || PLANTED(abort_keeps_ballots)) return;
   for (auto& [party, ballot] : draft.record.ballots) {
-    const auto supported = [&](const Step& step) {
-      return is_gated(plan, step) && supports(*draft.record.catalog, ballot, key_of(step), draft.now);
+    const auto supported = [&](const Step& step) {  // whether or not the ballot has expired
+      return is_gated(plan, step) && supports(*draft.record.catalog, ballot, key_of(step), Instant{});
     };
     if (std::ranges::any_of(plan.steps, supported)) end_ballot(draft, ballot);
   }

@@ -121,7 +121,8 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
     }
   }
   const auto ballot = record.ballots.find(vote.party);
-  const bool had_ballot = ballot != record.ballots.end() && end_ballot(draft, ballot->second);
+  const bool had_ballot = ballot != record.ballots.end() && ballot->second.is_current(draft.now);
+  if (had_ballot) end_ballot(draft, ballot->second);
   if (!reply.round && !had_ballot) {
     return refused(ErrorCode::kNotFound, "VOTE_UNKNOWN",
                    vote.party.value + " has no current vote on target " + record.target.value);

@@ -1,9 +1,11 @@
 syzygy_test(barrier_test LINK syzygy_round SOURCES barrier_test.cpp)
-syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp)
+syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp pipelines.cpp)
+syzygy_test(releases_test LINK syzygy_round SOURCES releases_test.cpp)
 syzygy_test(transcript_test LINK syzygy_round SOURCES transcript.cpp transcript_test.cpp)
 
 # The oracle: a naive model of the protocol, and random stories told to both.
-syzygy_test(oracle_test LINK syzygy_round SOURCES oracle_test.cpp story.cpp oracle.cpp oracle_picture.cpp commands.cpp WHOLE)
+set(story_sources story.cpp oracle.cpp oracle_gate.cpp oracle_releases.cpp oracle_picture.cpp commands.cpp pipelines.cpp)
+syzygy_test(oracle_test LINK syzygy_round SOURCES oracle_test.cpp ${story_sources} WHOLE)
 add_test(NAME oracle_test_long COMMAND oracle_test)
 set_tests_properties(oracle_test_long PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT SYZYGY_LONG=1)
 
@@ -26,4 +28,4 @@ add_library(syzygy_round_planted STATIC ${round_sources})
 target_compile_definitions(syzygy_round_planted PUBLIC SYZYGY_PLANTED_BUGS)
 target_link_libraries(syzygy_round_planted PUBLIC syzygy_options syzygy_base)
 syzygy_test(planted_test LINK syzygy_round_planted LABELS planted WHOLE
-  SOURCES planted_test.cpp walk.cpp story.cpp oracle.cpp oracle_picture.cpp commands.cpp transcript.cpp)
+  SOURCES planted_test.cpp walk.cpp transcript.cpp ${story_sources})

@@ -44,8 +44,10 @@ std::vector<Kind> kinds() {
   std::set<std::string> commands;
   std::set<std::size_t> seen_commands;
   std::set<EventKind> seen_events;
-  const auto lacks_a_command = [&] { return seen_commands.size() < std::variant_size_v<Command>; };
-  for (std::uint64_t seed = 1; seed <= 12 || (lacks_a_command() && seed <= 200); ++seed) {
+  std::set<std::pair<std::size_t, char>> seen_versions;  // of each kind of command
+  std::string with_releases;
+  const auto incomplete = [&] { return seen_commands.size() < std::variant_size_v<Command> || with_releases.empty(); };
+  for (std::uint64_t seed = 1; seed <= 12 || (incomplete() && seed <= 200); ++seed) {
     Chaos chaos(seed);
     Record record;
     record.target = TargetName{"orders"};
@@ -55,13 +57,18 @@ std::vector<Kind> kinds() {
       Decision decision = step(record, batch, now, chaos.settings());
       now = chaos.later(now, decision.wake_at);
       for (const Command& command : batch) {
-        if (seen_commands.insert(command.index()).second) commands.insert(encode(command));
+        const std::string bytes = encode(command);
+        seen_commands.insert(command.index());
+        if (seen_versions.emplace(command.index(), bytes.front()).second) commands.insert(bytes);
       }
       for (const Event& event : decision.events) {
         if (seen_events.insert(event.kind).second) events.insert(encode(event));
       }
       record = std::move(decision.record);
       if (seed <= 4 && i == 30) records.insert(encode(record));
+      if (with_releases.empty() && !record.ballots.empty() && record.catalog->has_history && record.gate.opened) {
+        with_releases = encode(record);
+      }
     }
   }
   barrier::Record waiting;
@@ -79,6 +86,8 @@ std::vector<Kind> kinds() {
   for (const barrier::Command& command : barriers) barrier_commands.push_back(barrier::encode(command));
   const auto listed = [](const std::set<std::string>& all) { return std::vector<std::string>(all.begin(), all.end()); };
   EXPECT_EQ(records.size(), 4u);
+  EXPECT_FALSE(with_releases.empty());
+  records.insert(with_releases);
   EXPECT_EQ(seen_commands.size(), std::variant_size_v<Command>);
   return {
       {"record", [](std::string_view bytes) { return again(decode(bytes)); }, listed(records)},
@@ -156,7 +165,7 @@ TEST(Codec, SurvivesAnyBytes) {
 TEST(Codec, RefusesANewerVersionAndNamesBoth) {
   for (const Kind& kind : kinds()) {
     std::string newer = kind.examples.front();
-    for (const char version : {'\x07', '\x7f'}) {
+    for (const char version : {'\x08', '\x7f'}) {
       newer.front() = version;
       EXPECT_EQ(kind.through(newer), std::nullopt) << kind.name;
     }
@@ -202,6 +211,80 @@ TEST(Codec, OnlyAStepOfUnknownStageNeedsVersionThree) {
   EXPECT_EQ(decode(bytes), record);
   bytes.front() = '\x02';
   EXPECT_FALSE(decode(bytes)) << "version 2 has no such stage";
+}
+
+// A field that version_of() overlooks is written in an older version and lost.
+TEST(Codec, EachFieldOfTheReleaseGateNeedsVersionSix) {
+  const std::vector<void (*)(Record&)> changes = {
+      [](Record& r) { r.catalog.assign(Catalog{{}, {}, 0, true}); },
+      [](Record& r) { r.ballots[PartyName{"a"}].since[1] = Instant{1}; },
+      [](Record& r) { r.archived = true; },
+      [](Record& r) { r.gate.opened = Override{}; },
+      [](Record& r) { r.gate.unreported = Waiver{}; },
+      [](Record& r) { r.gate.paused = Waiver{}; },
+      [](Record& r) { r.gate.compatible["report-*"].all_steps = true; },
+      [](Record& r) { r.gate.rejected[PartyName{"a"}].until = Instant{1}; },
+      [](Record& r) { r.gate.rejections_ended = Instant{1}; },
+      [](Record& r) { r.gate.expire_after = Duration{1}; },
+      [](Record& r) { r.gate.expiry_from = Instant{1}; },
+      [](Record& r) { r.gate.presences.change()["i1"].silent_since = Instant{1}; },
+      [](Record& r) { r.rounds.emplace_back().hold_until = Instant{1}; },
+      [](Record& r) { r.rounds.emplace_back().prefix = 1; },
+      [](Record& r) { r.rounds.emplace_back().members.emplace_back().accepts_prefix = true; },
+      [](Record& r) { r.guests.emplace_back().unattended = true; },
+  };
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    Record record;
+    changes[i](record);
+    const std::string bytes = encode(record);
+    EXPECT_EQ(bytes.front(), '\x06') << "change " << i;
+    EXPECT_TRUE(decode(bytes) == record) << "change " << i;
+  }
+}
+
+// A round that gathers for one post-deploy step with a quorum of 2, and has party a as a member.
+struct StoredRecord {
+  char version;
+  const char* hex;
+};
+constexpr StoredRecord kStoredRecords[] = {
+    {2,
+     "02066f72646572730200010180897a000000000102723101066f7264657273010000010132000140323232323232323232323232323232323"
+     "23232323232323232323232323232323232323232323232323232323232323232323232323232323232323232323232014035613530343033"
+     "62653138623032346537303531376164376439643636306637386231383133356663353832393635656563366633613034363832653763343"
+     "400020002000101610261310000027632010000010080897ab0ea01b0f37b00c0b2810100000000000000000000000080897a000000000000"
+     "00000265310000"},  // of 0.1.0
+    {4,
+     "04066f72646572730200010180897a000000000102723101066f7264657273010000010132000140323232323232323232323232323232323"
+     "23232323232323232323232323232323232323232323232323232323232323232323232323232323232323232323232014035613530343033"
+     "62653138623032346537303531376164376439643636306637386231383133356663353832393635656563366633613034363832653763343"
+     "400020002000101610261310000027632010000010080897ab0ea01b0f37b00c0b28101000080a8c30180897a010000000000000000000000"
+     "0080897a000000000000000000000000000000000000000265310000"},  // the member is a vote without a ballot
+};
+
+TEST(Codec, ARoundThatAnOlderDaemonStoredGoesOn) {
+  for (const StoredRecord& stored : kStoredRecords) {
+    std::string bytes;
+    for (const char* at = stored.hex; *at != '\0'; at += 2)
+      bytes += static_cast<char>(std::stoi(std::string(at, 2), nullptr, 16));
+    ASSERT_EQ(bytes.front(), stored.version);
+    const auto record = decode(bytes);
+    ASSERT_TRUE(record) << record.error().message;
+    EXPECT_EQ(encode(*record), bytes);
+
+    Join join;
+    join.request = {IncarnationId{"b1"}, 1};
+    join.party = PartyName{"b"};
+    join.plan = record->rounds.at(0).plan;
+    join.quorum = Quorum{2, {}};
+    join.release = ReleaseName{"v2"};
+    join.manifest = manifest_of(*join.plan);
+    join.vote_for = Duration{60'000};
+    const Decision decision = step(*record, std::vector<Command>{join}, record->now, {});
+    EXPECT_EQ(decision.broken, "");
+    EXPECT_EQ(decision.record.rounds.at(0).state, State::kElected);
+    EXPECT_EQ(encode(decision.record).front(), '\x06');
+  }
 }
 
 // The encoding itself: one value, one way to write it.

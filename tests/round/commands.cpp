@@ -31,9 +31,20 @@ void print(std::ostream& out, const Plan& plan) {
   out << "plan(" << (plan.opaque ? "opaque " : "") << to_string(plan.stage)
       << (plan.on_applier_lost == OnApplierLost::kRetry ? " retry" : "");
   for (const Step& step : plan.steps) {
-    out << ' ' << step.id.value << (step.atomic ? "" : "!") << (step.direction == Direction::kDown ? "v" : "");
+    out << ' ' << step.id.value << (step.atomic ? "" : "!") << (step.direction == Direction::kDown ? "v" : "") << ':'
+        << step.content.substr(0, 4) << (step.stage == Stage::kPostDeploy ? "p" : "");
   }
   out << ')';
+}
+
+void print(std::ostream& out, const std::vector<ListedStep>& steps) {
+  for (const ListedStep& step : steps) {
+    out << step.id.value << ':' << step.checksum.substr(0, 4) << ':' << to_string(step.stage) << ',';
+  }
+}
+
+void print(std::ostream& out, const Manifest& manifest) {
+  print(out << " floor=" << manifest.floor.value << " ships=", manifest.steps);
 }
 
 void print(std::ostream& out, const Quorum& quorum) {
@@ -81,13 +92,17 @@ struct Printer {
     if (!c.release.empty()) out << " release=" << c.release.value;
     if (c.hold.count() > 0) out << " hold=" << c.hold.count();
     if (c.unattended) out << " unattended";
+    if (c.accepts_prefix) out << " prefixes";
+    if (c.pre_deploy) out << " pre-deploy";
+    if (c.manifest) print(out, *c.manifest);
     if (!c.may_apply) out << " voter";
     if (c.again) out << " again";
     if (c.checked) out << " checked";
     if (c.binding) print(out << " database=", *c.binding);
     if (c.snapshot) {
       out << " seen=" << c.snapshot->token.value << " history=";
-      for (const Step& step : c.snapshot->recent) out << step.id.value;
+      for (const Step& step : c.snapshot->recent) out << step.id.value << ':' << step.content.substr(0, 4) << ',';
+      if (c.snapshot->applied) print(out << " applied=", *c.snapshot->applied);
       if (c.snapshot->last_outcome) print(out << " outcome=", *c.snapshot->last_outcome);
     }
   }
@@ -110,7 +125,8 @@ struct Printer {
     out << "report";
     request(c.request);
     out << ' ' << c.round.value << " token=" << c.token.value << ' ' << kResults[static_cast<std::size_t>(c.result)]
-        << (c.in_target ? " in-target" : "") << (c.session_ended ? " ended" : "") << " row=" << c.row_token.value;
+        << (c.in_target ? " in-target" : "") << (c.session_ended ? " ended" : "") << " row=" << c.row_token.value
+        << " done=" << c.steps_done;
   }
   void operator()(const Leave& c) const {
     out << "leave";
@@ -144,6 +160,7 @@ struct Printer {
     if (c.change_pin && c.pin) print(out, *c.pin);
     if (c.excuse) out << " excuse=" << c.excuse->value << " for=" << c.excuse_for.count();
     if (c.rebind) print(out << " rebind=", *c.rebind);
+    if (c.archive) out << " archive=" << *c.archive;
   }
   void operator()(const Vote& c) const {
     out << (c.withdraw ? "withdraw" : "vote");
@@ -160,10 +177,16 @@ struct Printer {
     request(c.request);
     if (c.mode) out << " mode=" << static_cast<int>(*c.mode);
     if (c.open) out << " open";
+    if (c.close) out << " close";
+    if (c.pause) out << " pause=" << *c.pause;
+    if (c.expire_after) out << " expire-after=" << c.expire_after->count();
+    if (!c.compatible.empty()) out << " compatible=" << c.compatible << ':' << static_cast<int>(c.compatible_scope);
     if (c.confirm_unreported) out << " unreported";
     out << " gone=" << c.confirm_gone << " forget=" << c.forget.value << " exempt=" << c.exempt.value << " for "
         << c.exempt_for.count();
   }
+  void operator()(const RegisterRelease& c) const { print(out << "register " << c.release.value, c.manifest); }
+  void operator()(const RejectedReport& c) const { out << "rejected " << c.party.value; }
   void operator()(const Tick&) const { out << "tick"; }
   void operator()(const Grace& c) const { out << "grace " << c.boot; }
   void operator()(const Remind& c) const { print(out << "remind", c.memory); }
@@ -231,6 +254,7 @@ Chaos::Chaos(std::uint64_t seed) : random_(seed * 0x9E3779B97F4A7C15ULL + 1) {
   votes_ = chance(45);
   releases_ = chance(40);
   if (releases_ && chance(15)) settings_.presences_max = 1 + below(3);
+  pipelines_ = Pipelines(seed, votes_ || releases_);
 }
 
 bool Chaos::chance(int percent) { return static_cast<int>(random_() % 100) < percent; }
@@ -260,6 +284,7 @@ Instant Chaos::later(Instant now, std::optional<Instant> wake) {
 
 std::vector<Command> Chaos::batch(const Record& record) {
   std::vector<Command> commands;
+  if (auto extra = pipelines_.extra(record)) commands.push_back(std::move(*extra));
   for (std::size_t left = chance(80) ? 1 : 2 + below(3); left > 0; --left) commands.push_back(draw(record));
   return commands;
 }
@@ -379,6 +404,7 @@ Join Chaos::join(const Record& record) {
   join.unattended = releases_ && chance(20);
   join.host = "host";
   join.fresh_round = RoundId{"r" + std::to_string(++rounds_)};
+  pipelines_.adjust(join, record);
   return join;
 }
 
@@ -409,6 +435,7 @@ Attend Chaos::attend(const Record& record) {
   if (chance(10)) attend.replaces = instance();
   attend.ended = chance(35);
   if (chance(15)) attend.heard.push_back({instance(), record.now - Duration{static_cast<std::int64_t>(below(9'000))}});
+  pipelines_.adjust(attend, record);
   return attend;
 }
 
@@ -424,6 +451,7 @@ SetGate Chaos::set_gate(const Record& record) {
   if (chance(10)) set.forget = party();
   if (chance(25)) set.exempt = party();
   if (chance(70)) set.exempt_for = Duration{static_cast<std::int64_t>(1 + below(60'000))};
+  pipelines_.adjust(set);
   return set;
 }
 
@@ -456,6 +484,7 @@ Report Chaos::report(const Record& record, const Round& round) {
   report.session_ended = chance(50);
   report.row_token = Token{record.token.value + (forgetful_ ? 0 : below(3))};
   if (!forgetful_ && chance(10)) report.memory = memory(record);
+  pipelines_.adjust(report);
   return report;
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "pipelines.h"
 #include "round/command.h"
 #include "round/round.h"
 
@@ -64,6 +65,7 @@ class Chaos {
   std::uint64_t rounds_ = 0;
   bool votes_ = false;     // this story has votes
   bool releases_ = false;  // and this one instances that report which release they run
+  Pipelines pipelines_{0, false};
 };
 
 }  // namespace syzygy::round

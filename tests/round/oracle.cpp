@@ -12,22 +12,6 @@ namespace {
 
 constexpr std::uint64_t kImplausible = std::uint64_t{1} << 62;
 
-Reply say(Verdict verdict) {
-  Reply reply;
-  reply.verdict = verdict;
-  return reply;
-}
-Reply say(Verdict verdict, const RoundId& round) {
-  Reply reply = say(verdict);
-  reply.round = round;
-  return reply;
-}
-Reply no(const char* reason) {
-  Reply reply = say(Verdict::kRefused);
-  reply.error = Error{ErrorCode::kInternal, reason, "", {}, std::nullopt};
-  return reply;
-}
-
 const IncarnationId* who_asks(const Command& command) {
   return std::visit(
       [](const auto& c) -> const IncarnationId* {
@@ -52,15 +36,28 @@ std::uint64_t number_of(const Command& command) {
       command);
 }
 
-std::string plain(const Quorum& quorum) {
+}  // namespace
+
+// --- Words -----------------------------------------------------------------------------------------------------------
+
+Reply Oracle::say(Verdict verdict, const std::optional<RoundId>& round) {
+  Reply reply;
+  reply.verdict = verdict;
+  reply.round = round;
+  return reply;
+}
+
+Reply Oracle::no(const char* reason) {
+  Reply reply = say(Verdict::kRefused);
+  reply.error = Error{ErrorCode::kInternal, reason, "", {}, std::nullopt};
+  return reply;
+}
+
+std::string Oracle::plain(const Quorum& quorum) {
   std::string text = std::to_string(quorum.parties);
   for (const PartyName& party : quorum.roster) text += "," + party.value;
   return text;
 }
-
-}  // namespace
-
-// --- Words -----------------------------------------------------------------------------------------------------------
 
 bool Oracle::over(const Game& game) {
   return game.state == State::kSucceeded || game.state == State::kFailed || game.state == State::kExpired ||
@@ -95,24 +92,25 @@ Quorum Oracle::effective(const Quorum& asked) const {
     }
     return Quorum{static_cast<std::uint32_t>(left.size()), left};
   }
+  // "An excuse is not subtracted twice."
+  std::uint32_t voters = 0;
+  std::uint32_t without_excused = quorum.parties;
+  for (const auto& [party, vote] : votes_) {
+    if (!excused_.contains(party)) voters += 1;
+    if (excused_.contains(party) && vote.asked.parties <= quorum.parties && without_excused > 0) without_excused -= 1;
+  }
   for (std::size_t i = 0; i < excused_.size() && quorum.parties > 1; ++i) quorum.parties -= 1;
+  quorum.parties = std::max(quorum.parties, std::min(voters, without_excused));
   return quorum;
 }
 
 std::set<PartyName> Oracle::counted(const Game& game) const {
   std::set<PartyName> parties;
-  for (const Seat& seat : game.seats) {
-    if (seat.standing != Standing::kLive) continue;
-    if (excused_.contains(seat.party)) continue;
-    if (!game.effective.roster.empty() && !game.effective.roster.contains(seat.party)) continue;
-    parties.insert(seat.party);
-  }
+  for (const Seat* seat : backers_on_roster(game, game.plan.steps.size() - 1)) parties.insert(seat->party);
   return parties;
 }
 
-bool Oracle::complete(const Game& game) const {
-  return game.effective.parties > 0 && counted(game).size() >= game.effective.parties;
-}
+bool Oracle::complete(const Game& game) const { return steps_voted(game) == game.plan.steps.size(); }
 
 // "Two gathering rounds are diverged while each lacks its quorum and each counts a party that the other lacks."
 std::set<RoundId> Oracle::at_odds(const Game& game) const {
@@ -146,7 +144,7 @@ void Oracle::finish(Game& game, State state) {
   game.lingers_until = now_ + rules_.linger;
 }
 
-void Oracle::tell(Game& game, State state, Token token, bool in_target) {
+void Oracle::tell(Game& game, State state, Token token, bool in_target, std::size_t steps_done) {
   game.outcome_token = token;
   game.outcome_in_target = in_target;
   game.outcome_revision = Revision{~std::uint64_t{0}};  // not heard yet
@@ -156,6 +154,7 @@ void Oracle::tell(Game& game, State state, Token token, bool in_target) {
     return;
   }
   finish(game, state);
+  see_outcome(game, state == State::kSucceeded ? game.plan.steps.size() : steps_done);
   if (state != State::kSucceeded) return;
   if (game.plan.opaque) opaque_done_[game.plan.stage] = game.plan;
   for (Game& other : games_) {
@@ -273,6 +272,8 @@ void Oracle::begin_again() {
       if (game.state == State::kGathering && seat.absent) unvote(seat);
     }
   }
+  annul_all();
+  opened_.reset();
   if (!epoch_.empty()) lives_.insert(epoch_);
   Game* held = holder();
   if (held == nullptr || held->state == State::kIndeterminate) return;
@@ -331,15 +332,11 @@ void Oracle::bring_back(const RememberedRound& seen) {
 // --- Time ------------------------------------------------------------------------------------------------------------
 
 void Oracle::pass_time() {
-  std::map<PartyName, Instant> still;
-  for (const auto& [party, until] : excused_) {
-    if (until > now_) still.emplace(party, until);
-  }
-  if (still.size() != excused_.size()) {
-    excused_ = still;
-    requorum();
-  }
-  std::erase_if(exempt_, [&](const auto& entry) { return entry.second <= now_; });
+  std::erase_if(excused_, [&](const auto& entry) { return entry.second <= now_; });
+  std::erase_if(votes_,
+                [&](const auto& entry) { return entry.second.voter.vote_until + std::chrono::days{30} <= now_; });
+  requorum();
+  pass_time_at_gate();
   for (Game& game : games_) {
     if (over(game)) continue;
     for (Seat& seat : game.seats) {
@@ -398,6 +395,7 @@ void Oracle::pass_time() {
 void Oracle::give_grace(const Grace& grace) {
   if (boot_ == grace.boot) return;
   boot_ = grace.boot;
+  expiry_from_ = now_;
   const auto extend = [&](auto& lease) {
     const Instant full = now_ + lease.term;
     if (lease.graced || lease.until >= full) return;
@@ -421,7 +419,7 @@ void Oracle::give_grace(const Grace& grace) {
 // --- Electing --------------------------------------------------------------------------------------------------------
 
 void Oracle::give(Game& game, const Seat& seat, bool to_settle) {
-  if (game.state == State::kGathering && !reporters_.empty()) game.tolerates = named(game);
+  if (game.state == State::kGathering) seal(game);
   token_ = token_.next();
   Right right;
   right.who = seat.who;
@@ -440,8 +438,11 @@ void Oracle::elect() {
     if (held->state == State::kRecovering) go_on(*held);
     if (holder() != nullptr) return;
   }
+  std::map<RoundId, std::size_t> prefixes;
   for (Game& game : games_) {
-    if (game.state != State::kGathering || !complete(game) || shut(game)) continue;
+    if (game.state != State::kGathering) continue;
+    const std::size_t ready = usable(game.plan, std::min(steps_voted(game), steps_passing(game)));
+    if (ready == 0) continue;
     const std::set<PartyName> parties = counted(game);
     const Seat* chosen = nullptr;
     for (const Seat& seat : game.seats) {
@@ -458,7 +459,20 @@ void Oracle::elect() {
         chosen = &seat;
       }
     }
-    if (chosen != nullptr) return give(game, Seat(*chosen), false);
+    if (chosen == nullptr) continue;
+    if (ready == game.plan.steps.size()) return give(game, Seat(*chosen), false);
+    // "Every waiting process accepts prefixes, and every absent member's party has a ballot."
+    bool all_follow = true;
+    for (const Seat& seat : game.seats) {
+      if (seat.standing != Standing::kLive) continue;
+      all_follow = all_follow && (seat.absent ? votes_.contains(seat.party) : seat.accepts_prefix);
+    }
+    if (all_follow) prefixes[game.id] = ready;
+  }
+  for (Game& game : games_) {
+    if (game.state != State::kGathering || !prefixes.contains(game.id)) continue;
+    game.prefix = prefixes[game.id];
+    finish(game, State::kSuperseded);
   }
 }
 
@@ -536,6 +550,7 @@ Reply Oracle::execute(const Command& command) {
       if (describe(command) != before->second.body) return no("REQUEST_REUSED");
       Reply reply = before->second.reply;
       reply.rounds.clear();
+      reply.vote_changed = false;
       reply.lease_until.reset();
       for (const Seat& guest : guests_) {
         if (guest.who == *who) reply.lease_until = guest.until;
@@ -596,6 +611,10 @@ bool Oracle::took_its_place(const Join& join) const {
 void Oracle::be_in(const Binding& binding) {
   if (binding_ && binding_->minted_id != binding.minted_id) {
     opaque_done_.clear();
+    see_history(std::vector<ListedStep>{});
+    knows_history_ = false;
+    annul_all();
+    opened_.reset();
     for (Game& game : games_) {
       for (Seat& seat : game.seats) {
         if (game.state == State::kGathering) unvote(seat);
@@ -629,6 +648,7 @@ std::optional<Reply> Oracle::learn(const Join& join) {
   if (held != nullptr && held->state == State::kRecovering && outcome && outcome->round == held->id) {
     tell(*held, outcome->state, outcome->token, true);
   }
+  see_history(join);
   return std::nullopt;
 }
 
@@ -661,13 +681,13 @@ std::optional<Reply> Oracle::disagree(const Game& game, const Join& join) const 
   return std::nullopt;
 }
 
-Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from) {
+Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from, std::uint64_t arrival) const {
   Seat seat;
   seat.party = join.party;
   seat.who = join.request.incarnation;
   seat.may_apply = join.may_apply;
   seat.has_from = has_from;
-  seat.arrival = ++arrivals_;
+  seat.arrival = arrival;
   seat.term = join.lease.count() > 0 ? join.lease : rules_.lease;
   if (seat.term > rules_.lease_max) seat.term = rules_.lease_max;
   seat.until = now_ + seat.term;
@@ -676,6 +696,7 @@ Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from) {
   seat.came = now_;
   seat.hold = join.hold;
   seat.unattended = join.unattended;
+  seat.accepts_prefix = join.accepts_prefix;
   if (join.vote_for.count() > 0) seat.vote_until = now_ + join.vote_for;
   return seat;
 }
@@ -701,7 +722,6 @@ Reply Oracle::sit_down(Game& game, const Join& join, std::size_t has_from) {
     if (join.vote_for.count() > 0) {
       seat.vote_until = now_ + join.vote_for;
       if (seat.votes_since == Instant{}) seat.votes_since = now_;
-      return stay_or_go(game, seat);
     }
     reply.lease_until = seat.until;
     return reply;
@@ -718,13 +738,12 @@ Reply Oracle::sit_down(Game& game, const Join& join, std::size_t has_from) {
   if (parties.size() > rules_.parties_max || game.seats.size() >= rules_.members_max) return no("PARTIES_LIMIT");
   const bool was_complete = complete(game);
   std::erase_if(game.seats, [&](const Seat& seat) { return seat.who == join.request.incarnation; });
-  game.seats.push_back(new_seat(join, has_from));
+  game.seats.push_back(new_seat(join, has_from, ++arrivals_));
   if (join.vote_for.count() > 0) {
     const Instant since = vote_anew(game, game.seats.back());
     game.seats.back().votes_since = since;
   }
   if (game.state == State::kGathering && !was_complete && complete(game)) game.completed_by = join.request.incarnation;
-  if (join.vote_for.count() > 0) return stay_or_go(game, game.seats.back());
   reply.lease_until = game.seats.back().until;
   return reply;
 }
@@ -734,7 +753,7 @@ Reply Oracle::visit(const Join& join) {
   const Game* held = holder();
   if (held != nullptr && held->state == State::kRecovering && held->run && join.may_apply && join.snapshot &&
       guests_.size() < rules_.parties_max) {
-    guests_.push_back(new_seat(join, held->plan.steps.size()));
+    guests_.push_back(new_seat(join, held->plan.steps.size(), ++arrivals_));
     Reply reply = say(Verdict::kSettle, held->id);
     reply.lease_until = guests_.back().until;
     return reply;
@@ -754,8 +773,26 @@ bool Oracle::no_news(const Game& game, const Join& join) {
   return game.outcome_revision <= known->outcome_revision;
 }
 
+bool Oracle::read_before(const Snapshot& snapshot, const Game& game) {
+  if (!game.outcome_in_target) return snapshot.token < game.outcome_token;
+  return !snapshot.last_outcome || snapshot.last_outcome->token < game.outcome_token;
+}
+
 Reply Oracle::run(const Join& join) {
-  if (!join.plan) return visit(join);
+  const bool votes = join.vote_for.count() > 0;
+  // "A replaced vote stays replaced."
+  if (votes && votes_.contains(join.party) &&
+      std::ranges::count(votes_[join.party].replaced, join.request.incarnation) > 0) {
+    return join.plan ? say(Verdict::kDone) : visit(join);
+  }
+  Reply reply = join.plan ? route(join) : visit(join);
+  if (reply.verdict == Verdict::kRefused) return reply;
+  archived_ = false;
+  const Contents contents = learn_contents(join);
+  return votes ? vote_with(join, contents, reply) : reply;
+}
+
+Reply Oracle::route(const Join& join) {
   if (join.plan->opaque && !join.checked && !join.again && opaque_done_.contains(join.plan->stage) &&
       opaque_done_[join.plan->stage] == *join.plan) {
     Reply reply = say(Verdict::kApplied);
@@ -767,13 +804,7 @@ Reply Oracle::run(const Join& join) {
   for (auto game = games_.rbegin(); game != games_.rend(); ++game) {
     if (game->retired || game->state != State::kSucceeded || join.again || !fits(*game, join)) continue;
     if (join.checked && no_news(*game, join)) continue;
-    if (join.snapshot) {
-      const Token looked = !game->outcome_in_target       ? join.snapshot->token
-                           : !join.snapshot->last_outcome ? Token{}
-                                                          : join.snapshot->last_outcome->token;
-      const bool before = looked < game->outcome_token || (game->outcome_in_target && !join.snapshot->last_outcome);
-      if (!before) continue;
-    }
+    if (join.snapshot && !read_before(*join.snapshot, *game)) continue;
     return say(Verdict::kApplied, game->id);
   }
   for (auto game = games_.rbegin(); game != games_.rend(); ++game) {
@@ -787,9 +818,7 @@ Reply Oracle::run(const Join& join) {
       return sit_down(*held, join, *from);
     }
   }
-  bool gated = join.plan->opaque && join.plan->stage != PlanStage::kPreDeploy;
-  for (const Step& step : join.plan->steps) gated = gated || (!join.plan->opaque && step.stage != Stage::kPreDeploy);
-  if (gated && join.release.empty() && !reporters_.empty() && mode_ == GateMode::kEnforce &&
+  if (gated(*join.plan) && join.release.empty() && !reporters_.empty() && mode_ == GateMode::kEnforce &&
       !exempt_.contains(join.party)) {
     return no("RELEASE_MISSING");
   }
@@ -798,8 +827,14 @@ Reply Oracle::run(const Join& join) {
     if (game.state != State::kGathering) continue;
     ++gathering;
     if (game.plan != *join.plan) continue;
-    if (auto refusal = disagree(game, join)) return *refusal;
-    return sit_down(game, join, 0);
+    const std::optional<Reply> refusal = disagree(game, join);
+    if (!refusal) return sit_down(game, join, 0);
+    // "The exception is a vote that disagrees with a round that takes ballots and whose live members all vote."
+    bool all_vote = join.vote_for.count() > 0;
+    for (const Seat& seat : game.seats) {
+      if (seat.standing == Standing::kLive && seat.vote_until == Instant{}) all_vote = false;
+    }
+    if (!all_vote || !join.quorum || !borrows(game.plan)) return *refusal;
   }
   if (gathering >= rules_.gathering_max) return no("GATHERING_LIMIT");
   if (!pin_ && !join.quorum) return no("QUORUM_MISSING");
@@ -901,7 +936,7 @@ Reply Oracle::compare(Game& game, const Confirm& confirm) {
   const bool run_is_known_over = game.run->fenced || game.run->ended;
   const bool sessions_over = run_is_known_over || found.sessions_gone;
   const auto end = [&](State state) {
-    tell(game, state, token, false);
+    tell(game, state, token, false, found.committed.size());
     return say(Verdict::kStop, game.id);
   };
   if (found.kind == Finding::Kind::kNothing) return end(State::kSucceeded);
@@ -946,7 +981,7 @@ Reply Oracle::take_up(Game& game, const Confirm& confirm, std::size_t from) {
     stand_back(right.who);
     lose_applier(game);
   } else {
-    tell(game, State::kFailed, right.token, false);
+    tell(game, State::kFailed, right.token, false, confirm.finding.committed.size());
   }
   return say(Verdict::kStop, game.id);
 }
@@ -989,7 +1024,7 @@ Reply Oracle::run(const Report& report) {
   if (report.result == RunResult::kSucceeded) {
     tell(*game, State::kSucceeded, report.token, report.in_target);
   } else if (report.result == RunResult::kFailed) {
-    tell(*game, State::kFailed, report.token, report.in_target);
+    tell(*game, State::kFailed, report.token, report.in_target, report.steps_done);
   } else if (report.result == RunResult::kIndeterminate) {
     tell(*game, State::kIndeterminate, report.token, report.in_target);
   } else {
@@ -1041,7 +1076,7 @@ Reply Oracle::run(const Leave& leave) {
       } else if (found && found->kind == Finding::Kind::kBegun) {
         tell(game, State::kIndeterminate, leave.token, false);
       } else if (game.severed_until) {
-        tell(game, State::kFailed, leave.token, false);
+        tell(game, State::kFailed, leave.token, false, found ? found->committed.size() : 0);
       } else if (game.state == State::kApplying) {
         lose_applier(game);
       }
@@ -1072,6 +1107,13 @@ Reply Oracle::run(const SeverRound& sever) {
   Reply reply = say(Verdict::kDone, chosen.front()->id);
   for (Game* game : chosen) {
     reply.rounds.push_back(game->id);
+    // "A sever ends the ballots that support one of its gated steps, or did until they expired."
+    for (const Step& step : game->plan.steps) {
+      if (game->severed_until || !borrows(game->plan) || !gated(game->plan, step)) continue;
+      for (auto& [party, vote] : votes_) {
+        if (was_for(vote, migration(step))) annul(vote);
+      }
+    }
     if (game->state == State::kGathering) {
       finish(*game, State::kDissolved);
       continue;
@@ -1118,6 +1160,11 @@ Reply Oracle::run(const ResolveFinish& finish) {
 }
 
 Reply Oracle::run(const SetTarget& set) {
+  bool in_use = false;
+  for (const Game& game : games_) in_use = in_use || !over(game);
+  for (const auto& [id, instance] : instances_) in_use = in_use || !instance.silent_since;
+  if (set.archive == true && in_use) return no("TARGET_IN_USE");
+  archived_ = set.archive.value_or(archived_);
   const bool known = set.excuse && excused_.contains(*set.excuse);
   if (set.change_pin) pin_ = set.pin;
   if (set.excuse && set.excuse_for.count() > 0) excused_[*set.excuse] = now_ + set.excuse_for;
@@ -1138,6 +1185,7 @@ Reply Oracle::run(const SetTarget& set) {
 
 void Oracle::unvote(Seat& seat) {
   if (seat.vote_until == Instant{} || seat.standing != Standing::kLive) return;
+  if (seat.absent) seat.deadline = seat.vote_until;
   seat.vote_until = seat.votes_since = Instant{};
   if (seat.absent) seat.standing = Standing::kLeft;
   seat.absent = false;
@@ -1184,7 +1232,8 @@ Instant Oracle::vote_anew(const Game& in, const Seat& now) {
 Reply Oracle::stay_or_go(Game& game, Seat& seat) {
   bool another = false;
   for (const Seat& other : game.seats) another = another || (&other != &seat && waits(other) && other.may_apply);
-  const bool wanted = game.state != State::kGathering || complete(game);
+  const bool has_prefix = seat.accepts_prefix && usable(game.plan, steps_voted(game)) > 0;
+  const bool wanted = game.state != State::kGathering || complete(game) || has_prefix;
   if (seat.may_apply && wanted && !another) {
     Reply reply = say(Verdict::kWait, game.id);
     reply.lease_until = seat.until;
@@ -1192,6 +1241,23 @@ Reply Oracle::stay_or_go(Game& game, Seat& seat) {
   }
   seat.absent = true;
   return say(Verdict::kDone, game.id);
+}
+
+// "A join with a vote that is not refused replaces the previous vote, even if it has nothing pending."
+Reply Oracle::vote_with(const Join& join, const Contents& contents, Reply reply) {
+  const bool changed = cast(new_seat(join, 0, 0), contents, pin_ ? *pin_ : join.quorum.value_or(Quorum{}));
+  if (reply.verdict == Verdict::kWait) {
+    Game& game = *find(*reply.round);
+    reply = stay_or_go(game, *std::ranges::find(game.seats, join.request.incarnation, &Seat::who));
+  } else {
+    for (Game& game : games_) {
+      for (Seat& seat : game.seats) {
+        if (game.state == State::kGathering && game.plan != join.plan && seat.party == join.party) unvote(seat);
+      }
+    }
+  }
+  reply.vote_changed = changed;
+  return reply;
 }
 
 Reply Oracle::run(const Vote& vote) {
@@ -1205,7 +1271,12 @@ Reply Oracle::run(const Vote& vote) {
         unvote(seat);
       }
     }
-    return from ? say(Verdict::kDone, *from) : no("VOTE_UNKNOWN");
+    const bool had_ballot = votes_.contains(vote.party) && votes_[vote.party].voter.vote_until > now_;
+    if (had_ballot) annul(votes_[vote.party]);
+    if (!from && !had_ballot) return no("VOTE_UNKNOWN");
+    Reply reply = say(Verdict::kDone, from);
+    reply.vote_changed = true;
+    return reply;
   }
   Game* chosen = nullptr;
   for (Game& game : games_) {
@@ -1226,7 +1297,11 @@ Reply Oracle::run(const Vote& vote) {
   seat.votes_since = vote_anew(*chosen, seat);
   seat.absent = true;
   chosen->seats.push_back(seat);
-  return say(Verdict::kDone, chosen->id);
+  // "An approval has the steps of the plan that it names, and asks for no quorum."
+  const Contents contents = borrows(chosen->plan) ? learn_contents({}, std::nullopt, &chosen->plan) : Contents{};
+  Reply reply = say(Verdict::kDone, chosen->id);
+  reply.vote_changed = cast(seat, contents, Quorum{});
+  return reply;
 }
 
 // "Votes outlive a round that came to nothing, where its plan is still wanted."
@@ -1248,6 +1323,12 @@ void Oracle::gather_for_votes() {
     Game again;
     for (const Seat& seat : was.seats) {
       if (seat.standing != Standing::kLive || seat.vote_until <= now_) continue;
+      bool replaced = false;
+      if (const auto vote = votes_.find(seat.party); vote != votes_.end() && borrows(was.plan)) {
+        replaced = vote->second.voter.vote_until <= now_;
+        for (const Step& step : was.plan.steps) replaced = replaced || !has(vote->second.contents, migration(step));
+      }
+      if (replaced) continue;
       again.seats.push_back(seat);
       again.seats.back().absent = true;
       again.seats.back().declined_until = Instant{};
@@ -1269,126 +1350,6 @@ void Oracle::gather_for_votes() {
   }
 }
 
-// --- The release gate ------------------------------------------------------------------------------------------------
-
-std::set<ReleaseName> Oracle::named(const Game& game) const {
-  std::set<ReleaseName> names;
-  for (const PartyName& party : counted(game)) names.insert(speaker(game, party)->release);
-  names.erase(ReleaseName{});
-  return names;
-}
-
-bool Oracle::shut(const Game& game) const {
-  bool gated = game.plan.opaque && game.plan.stage != PlanStage::kPreDeploy;
-  for (const Step& step : game.plan.steps) gated = gated || (!game.plan.opaque && step.stage != Stage::kPreDeploy);
-  if (!gated || mode_ != GateMode::kEnforce || game.let_pass) return false;
-  const std::set<ReleaseName> tolerated = named(game);
-  for (const auto& [id, instance] : instances_) {
-    if (!tolerated.contains(instance.release)) return true;
-  }
-  Duration hold{0};
-  Instant last_came;
-  bool unattended = false;
-  for (const PartyName& party : counted(game)) {
-    const Seat& seat = *speaker(game, party);
-    const bool blind = !reporters_.empty() && !reporters_.contains(party) && !exempt_.contains(party);
-    if (blind && !seat.release.empty()) return true;
-    hold = std::max(hold, seat.hold);
-    unattended = unattended || seat.unattended;
-    last_came = std::max(last_came, seat.votes_since == Instant{} ? seat.came : seat.votes_since);
-  }
-  Instant last_gone;
-  for (const auto& [release, when] : gone_) {
-    if (!tolerated.contains(release)) last_gone = std::max(last_gone, when);
-  }
-  if (last_gone == Instant{} && unattended && !game.confirmed) return true;
-  if (last_gone == Instant{}) last_gone = last_came;
-  if (game.confirmed) last_gone = std::max(last_gone, *game.confirmed);
-  return unsure_until_ > now_ || (hold.count() > 0 && last_gone + hold > now_);
-}
-
-void Oracle::gone(const std::string& instance) {
-  const ReleaseName release = instances_.at(instance).release;
-  instances_.erase(instance);
-  for (const auto& [id, other] : instances_) {
-    if (other.release == release) return;
-  }
-  gone_[release] = now_;
-}
-
-Reply Oracle::run(const Attend& attend) {
-  for (const Attend::Heard& heard : attend.heard) {
-    const auto other = instances_.find(heard.instance);
-    if (other == instances_.end() || other->second.until <= now_) continue;
-    other->second.until = std::max(other->second.until, std::min(heard.at, now_) + rules_.presence_lease);
-  }
-  if (instances_.contains(attend.replaces) && attend.replaces != attend.instance &&
-      instances_[attend.replaces].party == attend.party) {
-    gone(attend.replaces);
-  }
-  bool known = instances_.contains(attend.instance);
-  if (known &&
-      (instances_[attend.instance].party != attend.party || instances_[attend.instance].release != attend.release)) {
-    gone(attend.instance);
-    known = false;
-  }
-  if (attend.ended) {
-    if (known) gone(attend.instance);
-    return say(Verdict::kDone);
-  }
-  if (!known && instances_.size() >= rules_.presences_max) return no("PRESENCES_LIMIT");
-  const Game* held = holder();
-  const bool breaks =
-      held != nullptr && mode_ == GateMode::kEnforce && !held->tolerates.empty() &&
-      !held->tolerates.contains(attend.release) &&
-      (held->plan.opaque
-           ? held->plan.stage != PlanStage::kPreDeploy
-           : std::ranges::any_of(held->plan.steps, [](const Step& step) { return step.stage != Stage::kPreDeploy; }));
-  reporters_.insert(attend.party);
-  gone_.erase(attend.release);
-  Instance& instance = instances_[attend.instance];
-  instance.party = attend.party;
-  instance.release = attend.release;
-  instance.until = now_ + rules_.presence_lease;
-  instance.held_back = breaks && (!known || instance.held_back);
-  Reply reply = instance.held_back ? say(Verdict::kStop, held->id) : say(Verdict::kDone);
-  reply.lease_until = instance.until;
-  return reply;
-}
-
-Reply Oracle::run(const SetGate& set) {
-  std::vector<std::string> silent;
-  bool live = false;
-  for (const auto& [id, instance] : instances_) {
-    if (set.confirm_gone.empty() || (id != set.confirm_gone && instance.party.value != set.confirm_gone)) continue;
-    instance.until > now_ ? live = true : (silent.push_back(id), live);
-  }
-  if (!set.confirm_gone.empty() && silent.empty()) return no(live ? "PRESENCE_LIVE" : "PRESENCE_UNKNOWN");
-  bool any = false;
-  for (Game& game : games_) {
-    bool gated = game.plan.opaque && game.plan.stage != PlanStage::kPreDeploy;
-    for (const Step& step : game.plan.steps) gated = gated || (!game.plan.opaque && step.stage != Stage::kPreDeploy);
-    if (game.state != State::kGathering || !gated) continue;
-    any = true;
-    if (set.open) game.let_pass = true;
-    if (set.confirm_unreported) game.confirmed = now_;
-  }
-  if ((set.open || set.confirm_unreported) && !any) return no("NOTHING_GATED");
-  if (set.mode) mode_ = *set.mode;
-  for (const std::string& id : silent) gone(id);
-  if (!set.forget.empty()) {
-    std::vector<std::string> his;
-    for (const auto& [id, instance] : instances_) {
-      if (instance.party == set.forget) his.push_back(id);
-    }
-    for (const std::string& id : his) gone(id);
-    reporters_.erase(set.forget);
-  }
-  if (!set.exempt.empty() && set.exempt_for.count() > 0) exempt_[set.exempt] = now_ + set.exempt_for;
-  if (!set.exempt.empty() && set.exempt_for.count() <= 0) exempt_.erase(set.exempt);
-  return say(Verdict::kDone);
-}
-
 // --- What must be equal ----------------------------------------------------------------------------------------------
 
 std::string picture(const Reply& reply) {
@@ -1399,6 +1360,7 @@ std::string picture(const Reply& reply) {
   for (const RoundId& id : reply.rounds) out << " severed " << id.value;
   out << " from " << reply.from_step << " token " << reply.token.value;
   if (reply.lease_until) out << " lease until " << reply.lease_until->ms;
+  if (reply.vote_changed) out << " vote changed";
   return out.str();
 }
 
@@ -1426,6 +1388,8 @@ std::string Oracle::picture() const {
     out << "\nround " << game.id.value << " generation " << game.generation << ' ' << to_string(game.state) << " of "
         << plain(game.effective) << (game.let_pass ? " let pass" : "") << " counts";
     for (const PartyName& party : counted(game)) out << ' ' << party.value;
+    for (const ReleaseName& release : game.tolerates) out << " named " << release.value;
+    out << " prefix " << game.prefix << " hold " << held_until(game).ms;
     if (game.right) {
       out << "\n  granted " << game.right->who.value << " token " << game.right->token.value
           << (game.right->to_settle ? " settle" : "") << (game.right->claimed ? " claimed" : "")
@@ -1449,14 +1413,7 @@ std::string Oracle::picture() const {
   }
   out << "\nguests";
   for (const Seat& guest : guests_) seat_line(guest);
-  out << "\ninstances";
-  for (const auto& [id, one] : instances_) {
-    out << ' ' << id << '/' << one.party.value << '/' << one.release.value << '@' << one.until.ms
-        << (one.held_back ? " held back" : "") << (one.until <= now_ ? " silent" : "");
-  }
-  for (const auto& [party, until] : exempt_) out << " exempt " << party.value << '@' << until.ms;
-  for (const auto& [release, when] : gone_) out << " gone " << release.value << '@' << when.ms;
-  return out.str();
+  return out.str() + releases_picture() + gate_picture();
 }
 
 }  // namespace syzygy::round

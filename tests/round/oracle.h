@@ -3,6 +3,8 @@
 // It shares with src/round the plain values (round.h, command.h, effect.h) and nothing else: no move table, no codec,
 // no events. An Oracle and step() are given the same commands; their replies and pictures must be equal, letter by
 // letter. It never forgets a round: one that has retired is only marked so.
+//
+// oracle.cpp has the rounds, oracle_releases.cpp the release sets and ballots, and oracle_gate.cpp the release gate.
 #pragma once
 
 #include <map>
@@ -51,6 +53,7 @@ class Oracle {
     bool absent = false;
     Duration hold{0};
     bool unattended = false;
+    bool accepts_prefix = false;
   };
   struct Right {  // of the elected one
     IncarnationId who;
@@ -91,13 +94,50 @@ class Oracle {
     bool retired = false;
     std::set<ReleaseName> tolerates;
     bool let_pass = false;
-    std::optional<Instant> confirmed;  // that unreported code has stopped
+    std::size_t prefix = 0;
   };
   struct Instance {
     PartyName party;
     ReleaseName release;
+    Instant started;
     Instant until;
+    std::optional<Instant> silent_since;
     bool held_back = false;
+  };
+  using Migration = std::pair<std::string, std::string>;  // ID and checksum. The stories' IDs are ordered as text
+  struct Contents {
+    std::set<Migration> listed;
+    std::string floor;
+
+    friend bool operator==(const Contents&, const Contents&) = default;
+  };
+  struct KnownRelease {
+    Contents contents;
+    bool exact = false;
+    Instant redefined;
+
+    friend bool operator==(const KnownRelease&, const KnownRelease&) = default;
+  };
+  struct LastVote {
+    Seat voter;
+    Contents contents;
+    Quorum asked;
+    std::map<Migration, Instant> since;
+    std::vector<IncarnationId> casters;
+    std::vector<IncarnationId> replaced;
+  };
+  using Change = std::pair<Direction, Migration>;
+  struct Permit {  // an operator's statement about gated steps
+    Instant given;
+    std::set<Change> steps;
+    bool all_steps = false;
+    std::set<std::string> instances = {};
+    std::set<PartyName> parties = {};
+  };
+  struct Obstacles {  // of one step at the gate
+    bool lasting = false;
+    std::optional<Instant> hold_ends;
+    bool new_store = false;
   };
   struct Remembered {
     std::uint64_t sequence = 0;
@@ -106,6 +146,9 @@ class Oracle {
     Instant until;
   };
 
+  static Reply say(Verdict verdict, const std::optional<RoundId>& round = std::nullopt);
+  static Reply no(const char* reason);
+  static std::string plain(const Quorum& quorum);
   static bool over(const Game& game);
   static bool holds(const Game& game);
   bool able(const Seat& seat) const;
@@ -117,7 +160,7 @@ class Oracle {
   std::set<RoundId> at_odds(const Game& game) const;
 
   void finish(Game& game, State state);
-  void tell(Game& game, State state, Token token, bool in_target);
+  void tell(Game& game, State state, Token token, bool in_target, std::size_t steps_done = 0);
   void lose_applier(Game& game);
   void see_token(Token token);
   void look_back(const Command& command);
@@ -134,11 +177,56 @@ class Oracle {
   static void unvote(Seat& seat);
   Instant vote_anew(const Game& in, const Seat& now);
   Reply stay_or_go(Game& game, Seat& seat);
+  Reply vote_with(const Join& join, const Contents& contents, Reply reply);
   void go(Seat& seat) const;
   void gather_for_votes();
+
+  static Migration migration(const Step& step);
+  static bool reverts(const Plan& plan);
+  static bool borrows(const Plan& plan);
+  bool has(const Contents& contents, const Migration& wanted) const;
+  bool has_all(const Contents& whole, const Contents& part) const;
+  bool has_applied(const Contents& contents, const std::string& id) const;
+  Contents learn_contents(const ReleaseName& name, const std::optional<Manifest>& manifest, const Plan* plan);
+  Contents learn_contents(const Join& join);
+  void define(const ReleaseName& name, const Contents& contents, bool exact);
+  void forget_unused(const Contents& newest);
+  void mark(const Migration& one, bool applied);
+  void see_step(const Step& step);
+  void see_history(const std::vector<ListedStep>& applied);
+  void see_history(const Join& join);
+  void see_outcome(const Game& game, std::size_t steps_done);
+  bool was_for(const LastVote& vote, const Migration& one) const;
+  bool backs(const LastVote& vote, const Migration& one) const;
+  static Instant backed_since(const LastVote& vote, const Migration& one);
+  bool cast(const Seat& voter, const Contents& contents, const Quorum& asked);
+  void annul(LastVote& vote) const;
+  void annul_all();
+  std::map<PartyName, const Seat*> backers(const Game& game, std::size_t index) const;
+  std::vector<const Seat*> backers_on_roster(const Game& game, std::size_t index) const;
+  bool suffice(const Game& game, std::size_t index, const std::set<PartyName>& parties) const;
+  std::size_t steps_voted(const Game& game) const;
+  Instant quorum_since(const Game& game, std::size_t index) const;
+  std::string releases_picture() const;
+
+  static Change change(const Step& step);
+  static bool gated(const Plan& plan, const Step& step);
+  static bool gated(const Plan& plan);
+  static std::size_t usable(const Plan& plan, std::size_t length);
   std::set<ReleaseName> named(const Game& game) const;
-  bool shut(const Game& game) const;
+  ReleaseName true_release(const Instance& instance) const;
+  bool harms(const Plan& plan, const Step& step, const std::set<ReleaseName>& names, const ReleaseName& release) const;
+  Obstacles obstacles(const Game& game, std::size_t index) const;
+  std::size_t steps_passing(const Game& game) const;
+  Instant held_until(const Game& game) const;
+  void seal(Game& game);
   void gone(const std::string& instance);
+  void pass_time_at_gate();
+  void use_permits(const Step& step);
+  Permit permit_for_waiting() const;
+  void open_gate();
+  void declare_compatible(const SetGate& set);
+  std::string gate_picture() const;
 
   void elect();
   void go_on(Game& game);
@@ -158,6 +246,8 @@ class Oracle {
   Reply run(const Vote& vote);
   Reply run(const Attend& attend);
   Reply run(const SetGate& set);
+  Reply run(const RegisterRelease& registered);
+  Reply run(const RejectedReport& report);
   Reply run(const Tick&) { return {}; }
   Reply run(const Grace&) { return {}; }
   Reply run(const Remind&) { return {}; }
@@ -166,9 +256,11 @@ class Oracle {
   bool took_its_place(const Join& join) const;
   void be_in(const Binding& binding);
   bool no_news(const Game& game, const Join& join);
+  static bool read_before(const Snapshot& snapshot, const Game& game);
   Reply visit(const Join& join);
+  Reply route(const Join& join);
   Reply sit_down(Game& game, const Join& join, std::size_t has_from);
-  Seat new_seat(const Join& join, std::size_t has_from);
+  Seat new_seat(const Join& join, std::size_t has_from, std::uint64_t arrival) const;
   std::optional<std::size_t> fits(const Game& game, const Join& join) const;
   std::optional<Reply> disagree(const Game& game, const Join& join) const;
   Reply compare(Game& game, const Confirm& confirm);
@@ -201,6 +293,21 @@ class Oracle {
   std::map<PartyName, Instant> exempt_;
   std::map<ReleaseName, Instant> gone_;
   Instant unsure_until_;
+  bool paused_ = false;
+  std::optional<Permit> opened_;
+  std::optional<Permit> unreported_;
+  std::map<std::string, Permit> compatible_;
+  std::map<PartyName, Instant> rejected_;
+  Instant rejections_ended_;
+  Duration expire_after_{0};
+  Instant expiry_from_;
+  bool archived_ = false;
+  std::map<ReleaseName, KnownRelease> releases_;
+  std::map<PartyName, LastVote> votes_;
+  std::map<Migration, Stage> stages_;  // of every migration that is known
+  std::set<Migration> applied_;
+  std::map<Migration, std::uint64_t> changed_;  // the arrival after which it was last applied or reverted
+  bool knows_history_ = false;
 };
 
 // What the oracle's picture must be equal to.

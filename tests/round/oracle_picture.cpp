@@ -1,8 +1,10 @@
 // What step() left, drawn as the oracle draws itself.
+#include <algorithm>
 #include <set>
 #include <sstream>
 
 #include "oracle.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -12,6 +14,67 @@ std::string written(const Quorum& quorum) {
   std::string text = std::to_string(quorum.parties);
   for (const PartyName& party : quorum.roster) text += "," + party.value;
   return text;
+}
+
+std::string written(const StepKey& key) { return key.id.value + ':' + key.checksum; }
+
+std::string written(const Catalog& catalog, const StepSet& set) {
+  std::string text = " floor " + set.floor.value + " lists";
+  for (const auto& [key, entry] : catalog.steps) {
+    if (set.lists(entry.number)) text += ' ' + written(key);
+  }
+  return text;
+}
+
+std::string written(const Waiver& waiver) {
+  std::string text = " at " + std::to_string(waiver.at.ms) + (waiver.all_steps ? " all" : "");
+  for (const std::string& tag : waiver.steps) text += ' ' + tag;
+  std::ranges::replace(text, '\n', ':');
+  return text;
+}
+
+void draw_releases(std::ostream& out, const Record& record) {
+  const Catalog& catalog = *record.catalog;
+  out << (catalog.has_history ? "\nhistory" : "\nno history");
+  for (const auto& [key, entry] : catalog.steps) {
+    if (entry.applied) out << ' ' << written(key);
+  }
+  for (const auto& [name, release] : catalog.releases) {
+    out << "\nrelease " << name.value << (release.exact ? " exact" : " partial") << " redefined "
+        << release.redefined_at.ms << written(catalog, release.steps);
+  }
+  for (const auto& [party, ballot] : record.ballots) {
+    out << "\nballot " << party.value << ' ' << ballot.voter.release.value << " of " << written(ballot.asked)
+        << " until " << ballot.voter.vote_until.ms << written(catalog, ballot.steps);
+    for (const auto& [key, entry] : catalog.steps) {
+      if (!supports(catalog, ballot, key, record.now)) continue;
+      out << " supports " << written(key) << '@' << supported_since(catalog, ballot, key).ms;
+    }
+    for (const IncarnationId& who : ballot.casters) out << " cast " << who.value;
+    for (const IncarnationId& who : ballot.replaced) out << " replaced " << who.value;
+  }
+}
+
+void draw_gate(std::ostream& out, const Record& record) {
+  const ReleaseGate& gate = record.gate;
+  out << "\ngate " << static_cast<int>(gate.mode) << (gate.paused ? " paused" : "") << " expiry "
+      << gate.expire_after.count() << " rejections ended " << gate.rejections_ended.ms
+      << (record.archived ? " archived" : "");
+  for (const auto& [party, rejection] : gate.rejected) out << " rejected " << party.value << '@' << rejection.until.ms;
+  if (gate.opened) {
+    out << "\nopened" << written(gate.opened->waiver);
+    for (const std::string& instance : gate.opened->instances) out << " instance " << instance;
+    for (const PartyName& party : gate.opened->parties) out << " party " << party.value;
+  }
+  if (gate.unreported) out << "\nunreported" << written(*gate.unreported);
+  for (const auto& [pattern, waiver] : gate.compatible) out << "\ncompatible " << pattern << written(waiver);
+  out << "\ninstances";
+  for (const auto& [id, one] : gate.presences.all()) {
+    out << ' ' << id << '/' << one.party.value << '/' << one.release.value << '@' << one.lease_until.ms
+        << (one.held_back ? " held back" : "") << (one.silent ? " silent" : "");
+  }
+  for (const auto& [party, exemption] : gate.exempt) out << " exempt " << party.value << '@' << exemption.until.ms;
+  for (const auto& [release, when] : gate.gone) out << " gone " << release.value << '@' << when.ms;
 }
 
 }  // namespace
@@ -41,6 +104,8 @@ std::string picture(const Record& record) {
         << " of " << written(round.effective) << (round.gate_opened.empty() ? "" : " let pass") << " counts";
     const auto counts = counted(record, round);
     for (const PartyName& party : std::set<PartyName>(counts.begin(), counts.end())) out << ' ' << party.value;
+    for (const ReleaseName& release : round.tolerates) out << " named " << release.value;
+    out << " prefix " << round.prefix << " hold " << round.hold_until.ms;
     if (round.grant) {
       out << "\n  granted " << round.grant->incarnation.value << " token " << round.grant->token.value
           << (round.grant->settle ? " settle" : "") << (round.grant->claimed ? " claimed" : "")
@@ -65,14 +130,8 @@ std::string picture(const Record& record) {
   }
   out << "\nguests";
   for (const Member& guest : record.guests) seat_line(guest);
-  out << "\ninstances";
-  for (const auto& [id, one] : record.gate.presences.all()) {
-    out << ' ' << id << '/' << one.party.value << '/' << one.release.value << '@' << one.lease_until.ms
-        << (one.held_back ? " held back" : "") << (one.silent ? " silent" : "");
-  }
-  for (const auto& [party, exemption] : record.gate.exempt)
-    out << " exempt " << party.value << '@' << exemption.until.ms;
-  for (const auto& [release, when] : record.gate.gone) out << " gone " << release.value << '@' << when.ms;
+  draw_releases(out, record);
+  draw_gate(out, record);
   return out.str();
 }
 

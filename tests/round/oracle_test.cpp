@@ -28,9 +28,9 @@ std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
 }
 
 TEST(Oracle, AgreesWithEveryStory) {
-  std::set<std::pair<State, State>> moves;
+  Reached reached;
   if (std::getenv("SYZYGY_SEED") != nullptr) {
-    const std::string wrong = tell(from_environment("SYZYGY_SEED", 0), moves);
+    const std::string wrong = tell(from_environment("SYZYGY_SEED", 0), reached);
     ASSERT_TRUE(wrong.empty()) << wrong;
     return;
   }
@@ -40,13 +40,16 @@ TEST(Oracle, AgreesWithEveryStory) {
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(long_run ? (kSlow ? 30 : 120) : 3'600);
   std::uint64_t seed = first;
   for (; seed < first + stories && std::chrono::steady_clock::now() < until; ++seed) {
-    const std::string wrong = tell(seed, moves);
+    const std::string wrong = tell(seed, reached);
     ASSERT_TRUE(wrong.empty()) << wrong;
   }
   std::printf("%llu stories of %d steps, from seed %llu; %zu of %zu kinds of moves taken\n",
               static_cast<unsigned long long>(seed - first), kStorySteps, static_cast<unsigned long long>(first),
-              moves.size(), std::size(kMoves));
-  if (!kSlow && stories >= kStories) EXPECT_EQ(moves.size(), std::size(kMoves));
+              reached.moves.size(), std::size(kMoves));
+  for (const auto& [feature, count] : reached.features) std::printf("%8d times %s\n", count, feature.c_str());
+  if (kSlow || stories < kStories) return;
+  EXPECT_EQ(reached.moves.size(), std::size(kMoves));
+  for (const auto& [feature, count] : reached.features) EXPECT_GE(count, 10) << "too few stories reach " << feature;
 }
 
 }  // namespace

@@ -46,9 +46,9 @@ std::string transcripts() {
 }
 
 std::string oracle() {
-  std::set<std::pair<State, State>> moves;
+  Reached reached;
   for (std::uint64_t seed = 1; seed <= 600; ++seed) {
-    const std::string wrong = tell(seed, moves);
+    const std::string wrong = tell(seed, reached);
     if (!wrong.empty()) return first_line(wrong);
   }
   return {};

@@ -1,5 +1,6 @@
 #include "story.h"
 
+#include <algorithm>
 #include <map>
 #include <sstream>
 
@@ -25,9 +26,32 @@ std::string first_difference_of(const std::string& real, const std::string& orac
   return "  step():     " + x + "\n  the oracle: " + y;
 }
 
+void count_features(const Decision& decision, std::map<std::string, int>& features) {
+  const Record& record = decision.record;
+  const auto count = [&](const char* feature, bool seen) { features[feature] += seen ? 1 : 0; };
+  const auto is_lent = [](const Member& member) { return member.incarnation.value.ends_with("/lent"); };
+  for (const Event& event : decision.events) {
+    const auto round = std::ranges::find(record.rounds, event.round, &Round::id);
+    if (event.kind != EventKind::kRoundMoved || event.from != State::kGathering || round == record.rounds.end())
+      continue;
+    count("a prefix", round->prefix > 0);
+    count("an election with a lent ballot",
+          event.to == State::kElected && std::ranges::any_of(round->members, is_lent));
+    count("an election under an override", !round->gate_opened.empty());
+  }
+  count("a hold", std::ranges::any_of(record.rounds, [](const Round& round) { return round.hold_until != Instant{}; }));
+  count("a redefined release", std::ranges::any_of(record.catalog->releases, [&](const auto& release) {
+          return release.second.redefined_at == record.now;
+        }));
+  count("a compatible release", !record.gate.compatible.empty());
+  count("a pause", record.gate.paused.has_value());
+  count("a rejection", !record.gate.rejected.empty());
+  count("an archived target", record.archived);
+}
+
 }  // namespace
 
-std::string tell(std::uint64_t seed, std::set<std::pair<State, State>>& moves) {
+std::string tell(std::uint64_t seed, Reached& reached) {
   Chaos chaos(seed);
   const Settings settings = chaos.settings();
   Oracle oracle(settings);
@@ -90,8 +114,9 @@ std::string tell(std::uint64_t seed, std::set<std::pair<State, State>>& moves) {
       if (round.outcome) outcomes[round.id] = round.outcome->revision;
     }
     for (const Event& event : decision.events) {
-      if (event.kind == EventKind::kRoundMoved) moves.emplace(event.from, event.to);
+      if (event.kind == EventKind::kRoundMoved) reached.moves.emplace(event.from, event.to);
     }
+    count_features(decision, reached.features);
     oracle.hear(decision.record.revision, outcomes, decision.record.epoch);
     record = std::move(decision.record);
     wake = decision.wake_at;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -12,7 +13,13 @@ namespace syzygy::round {
 
 inline constexpr int kStorySteps = 70;
 
-// Empty, or what went wrong and how to see it again. `moves` grows by those that the story took.
-std::string tell(std::uint64_t seed, std::set<std::pair<State, State>>& moves);
+// What the stories so far have reached.
+struct Reached {
+  std::set<std::pair<State, State>> moves;
+  std::map<std::string, int> features;  // of the release gate: in how many steps each was seen
+};
+
+// Empty, or what went wrong and how to see it again.
+std::string tell(std::uint64_t seed, Reached& reached);
 
 }  // namespace syzygy::round

@@ -8,7 +8,9 @@
 
 #include "base/sha256.h"
 #include "round/codec.h"
+#include "round/compatibility.h"
 #include "round/step.h"
+#include "round/support.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -110,7 +112,8 @@ std::int64_t millis(const std::string& text) {
   unknown(text);
 }
 
-Step step_named(const std::string& name) {  // "3", "3!" outside a transaction, "3v" down, "3p" post-deploy
+// "3", then in this order: "'" with another text, "v" down, "!" outside a transaction, "p" post-deploy.
+Step step_named(const std::string& name) {
   Step step;
   std::string id = name;
   if (id.ends_with('p')) {
@@ -125,9 +128,19 @@ Step step_named(const std::string& name) {  // "3", "3!" outside a transaction, 
     step.direction = Direction::kDown;
     id.pop_back();
   }
-  step.id = StepId{id};
   step.content = sha256_hex(id);
+  if (id.ends_with('\'')) id.pop_back();
+  step.id = StepId{id};
   return step;
+}
+
+std::vector<ListedStep> listed_steps(const std::string& names) {
+  std::vector<ListedStep> steps;
+  for (const std::string& name : split(names, ',')) {
+    const Step step = step_named(name);
+    steps.push_back({step.id, step.content, step.stage});
+  }
+  return steps;
 }
 
 class Story {
@@ -148,6 +161,13 @@ class Story {
       return step_with(Tick{});
     }
     if (verb == "show") return show();
+    if (verb == "ballots") return ballots();
+    if (verb == "wake") {  // when the last step asked to be called again
+      return wake_at_ ? "  wakes at " + seconds(*wake_at_) + "\n" : "  never wakes\n";
+    }
+    if (verb == "can-deploy") {
+      return "  " + describe(compatibility(record_, ReleaseName{words.at(0)}), "release " + words[0]) + "\n";
+    }
     if (verb == "limit") {  // "limit lingering 1", "limit members 2", "limit record 60000"
       (words.at(0) == "lingering" ? settings_.lingering_max
        : words.at(0) == "record"  ? settings_.record_bytes_max
@@ -236,6 +256,7 @@ class Story {
       last_.insert_or_assign(who, command);
       return command;
     };
+    const auto manifest = [&] { return Manifest{listed_steps(options["ships"]), StepId{options["floor"]}}; };
     if (verb == "join") {
       const std::string& who = plain.at(0);
       Join join;
@@ -260,13 +281,19 @@ class Story {
       if (has("hold")) join.hold = Duration{millis(options["hold"])};
       join.unattended = has("unattended");
       join.release = ReleaseName{options["release"]};
+      if (has("lease")) join.lease = Duration{millis(options["lease"])};
+      if (has("ships")) join.manifest = manifest();
+      join.accepts_prefix = has("prefixes");
+      join.pre_deploy = has("pre-deploy");
+      if (join.pre_deploy && join.plan) join.plan->stage = PlanStage::kPreDeploy;
       if (has("database")) {
         join.binding = Binding{"id-" + options["database"], "system-1", options["database"], "default"};
       }
       if (has("id")) join.binding->minted_id = options["id"];  // minted in another one of that name
       if (has("file")) join.binding->system_id = "sqlite";
-      if (has("seen") || has("outcome") || has("history") || has("last")) {
+      if (has("seen") || has("outcome") || has("history") || has("last") || has("applied")) {
         join.snapshot.emplace();
+        if (has("applied")) join.snapshot->applied = listed_steps(options["applied"]);
         if (has("seen")) join.snapshot->token = Token{static_cast<std::uint64_t>(number(options["seen"]))};
         if (has("outcome")) {
           const auto parts = split(options["outcome"], ':');
@@ -386,8 +413,18 @@ class Story {
       set.reason = "region down";
       set.excuse = PartyName{plain.at(0)};
       set.excuse_for = Duration{plain.at(1) == "no" ? 0 : millis(plain[1])};
+      set.known_only = has("known");
       return set;
     }
+    if (verb == "archive") {  // "archive", "archive undo"
+      SetTarget set;
+      set.request = request("op");
+      set.actor = "ann";
+      set.archive = !has("undo");
+      return set;
+    }
+    if (verb == "register") return RegisterRelease{ReleaseName{plain.at(0)}, manifest()};  // "register v2 ships=1,2p"
+    if (verb == "rejected") return RejectedReport{PartyName{plain.at(0)}};
     if (verb == "rebind") {
       SetTarget set;
       set.request = request("op");
@@ -421,8 +458,18 @@ class Story {
       set.request = request("op");
       set.actor = "ann";
       set.reason = "looked";
-      if (has("mode")) set.mode = options["mode"] == "warn" ? GateMode::kWarn : GateMode::kEnforce;
+      if (has("mode")) {
+        const std::string& mode = options["mode"];
+        set.mode = mode == "warn" ? GateMode::kWarn : mode == "off" ? GateMode::kOff : GateMode::kEnforce;
+      }
       set.open = has("open");
+      set.close = has("close");
+      if (has("pause") || has("resume")) set.pause = has("pause");
+      if (has("expire-after")) set.expire_after = Duration{millis(options["expire-after"])};
+      set.compatible = options["compatible"];
+      if (has("always")) set.compatible_scope = CompatibleScope::kAllSteps;
+      if (has("end")) set.compatible_scope = CompatibleScope::kNone;
+      set.known_only = has("known");
       set.confirm_unreported = has("unreported");
       set.confirm_gone = options["gone"];
       set.forget = PartyName{options["forget"]};
@@ -523,17 +570,20 @@ class Story {
       out += "\n";
     }
     record_ = std::move(decision.record);
+    wake_at_ = decision.wake_at;
     return out;
   }
 
   std::string show() {
-    std::string out;
+    std::string out = record_.archived ? "  archived\n" : "";
     for (const Round& r : record_.rounds) {
       out += "  " + r.id.value + " " + std::string(to_string(r.state));
       std::string parties;
       for (const PartyName& party : counted(record_, r)) parties += " " + party.value;
       out += " counts" + (parties.empty() ? std::string(" nobody") : parties) + " of " +
              std::to_string(r.effective.parties);
+      if (r.prefix > 0) out += "; prefix " + std::to_string(r.prefix);
+      if (r.hold_until != Instant{}) out += "; hold until " + seconds(r.hold_until);
       const std::string why = waits_for(record_, r, now_);
       if (!why.empty()) out += "; waits: " + why;
       out += "\n";
@@ -541,10 +591,27 @@ class Story {
     return out;
   }
 
+  // The pending steps that each party's ballot supports.
+  std::string ballots() const {
+    std::string out;
+    for (const auto& [party, ballot] : record_.ballots) {
+      std::string steps;
+      for (const auto& [key, entry] : record_.catalog->steps) {
+        const bool pending = !entry.applied && entry.stage != Stage::kPreDeploy;
+        if (pending && supports(*record_.catalog, ballot, key, record_.now)) steps += " " + key.id.value;
+      }
+      out += "  " + party.value + " supports" + (steps.empty() ? " nothing" : steps) + "\n";
+    }
+    return out;
+  }
+
+  static std::string seconds(Instant at) { return std::to_string((at.ms - 1'000'000) / 1'000) + "s"; }
+
   Record record_;
   Record backup_;
   Settings settings_;
   Instant now_;
+  std::optional<Instant> wake_at_;
   std::map<std::string, std::uint64_t> sequence_;
   std::map<std::string, Command> last_;
 };

@@ -12,6 +12,7 @@
 
 #include "round/codec.h"
 #include "round/step.h"
+#include "round/support.h"
 
 namespace syzygy::round {
 namespace {
@@ -223,6 +224,7 @@ class Walk {
       round.opened_at = round.ended_at = Instant{};
       round.elected_at.reset();
       left(round.linger_until);
+      left(round.hold_until);
       if (round.grant) left(round.grant->lease_until);
       if (round.sever) {
         round.sever->at = Instant{};
@@ -236,6 +238,29 @@ class Walk {
       }
       round.progress.reset();
       round.plan.target = TargetName{};
+    }
+    // What a ballot supports is all that its order and the catalog's counters decide. No walk has a hold.
+    std::string supported;
+    for (auto& [party, ballot] : r.ballots) {
+      for (const auto& [step, entry] : r.catalog->steps)
+        supported += supports(*r.catalog, ballot, step, now) ? '1' : '0';
+      Member voter;
+      voter.incarnation = ballot.voter.incarnation;
+      voter.vote_until = ballot.voter.vote_until;
+      left(voter.vote_until);
+      ballot.voter = std::move(voter);
+      ballot.since.clear();
+      std::ranges::sort(ballot.casters);
+      std::ranges::sort(ballot.replaced);
+    }
+    if (!r.catalog->steps.empty()) {
+      Catalog catalog = *r.catalog;
+      for (auto& [step, entry] : catalog.steps) {
+        entry.changed = 0;
+        entry.first_seen = Instant{};
+      }
+      for (auto& [name, release] : catalog.releases) release.registered_at = Instant{};
+      r.catalog.assign(std::move(catalog));
     }
     r.visits.clear();
     r.history = {};
@@ -256,7 +281,7 @@ class Walk {
       r.resync->since = Instant{};
       left(r.resync->until);
     }
-    std::string bytes = encode(r);
+    std::string bytes = encode(r) + supported;
     const auto put = [&](const auto& value) { bytes += std::to_string(value) + ","; };
     put(tokens.of(world.row));
     put(world.row_holder);

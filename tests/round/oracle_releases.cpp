@@ -1,0 +1,331 @@
+// The oracle's release sets and ballots: PROTOCOL.md, "Releases" and "Voting", with plain sets of (ID, checksum).
+#include <algorithm>
+#include <sstream>
+
+#include "oracle.h"
+
+namespace syzygy::round {
+
+// --- Sets ------------------------------------------------------------------------------------------------------------
+
+Oracle::Migration Oracle::migration(const Step& step) { return {step.id.value, step.content.substr(0, 16)}; }
+
+bool Oracle::reverts(const Plan& plan) {
+  return std::ranges::count(plan.steps, Direction::kDown, &Step::direction) > 0;
+}
+
+bool Oracle::borrows(const Plan& plan) { return gated(plan) && !plan.opaque && !reverts(plan); }
+
+// "A set contains a step if it lists the ID with the same checksum, with an empty checksum, or with one that the
+// history has also shown for that applied step. It also contains every ID up to its floor that it does not list."
+bool Oracle::has(const Contents& contents, const Migration& wanted) const {
+  bool lists_id = false;
+  for (const Migration& one : contents.listed) {
+    if (one.first != wanted.first) continue;
+    if (one == wanted || one.second.empty() || wanted.second.empty()) return true;
+    if (applied_.contains(one) && applied_.contains(wanted)) return true;
+    lists_id = true;
+  }
+  return !lists_id && wanted.first <= contents.floor;
+}
+
+bool Oracle::has_all(const Contents& whole, const Contents& part) const {
+  return std::ranges::all_of(part.listed, [&](const Migration& one) { return has(whole, one); });
+}
+
+// If the history does not show the ID, any checksum may be the applied one.
+bool Oracle::has_applied(const Contents& contents, const std::string& id) const {
+  bool shown = false;
+  for (const Migration& one : applied_) {
+    if (one.first == id && has(contents, one)) return true;
+    shown = shown || one.first == id;
+  }
+  return !shown && has(contents, {id, ""});
+}
+
+Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::optional<Manifest>& manifest,
+                                        const Plan* plan) {
+  const auto stages_before = stages_;
+  const auto releases_before = releases_;
+  Contents contents;
+  const auto list = [&](const Migration& one, Stage stage) {
+    contents.listed.insert(one);
+    if (!stages_.contains(one) || (!applied_.contains(one) && stage != Stage::kUnknown)) stages_[one] = stage;
+  };
+  if (manifest) {
+    contents.floor = manifest->floor.value;
+    for (const ListedStep& step : manifest->steps) list({step.id.value, step.checksum.substr(0, 16)}, step.stage);
+  } else {
+    for (const Step& step : plan->steps) list(migration(step), step.stage);
+  }
+  if (!name.empty()) define(name, contents, manifest.has_value());
+  if (stages_ != stages_before || releases_ != releases_before) forget_unused(contents);
+  return contents;
+}
+
+// Returns the set of the join's ballot: "the join's manifest or, without one, the steps of its gated plan. It is empty
+// for a pre-deploy vote, an opaque plan and a revert."
+Oracle::Contents Oracle::learn_contents(const Join& join) {
+  if (join.plan ? join.plan->opaque || reverts(*join.plan) : !join.manifest) return {};
+  const bool pre_deploy = join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
+  const bool counts = join.vote_for.count() > 0 && !pre_deploy && (join.manifest || gated(*join.plan));
+  if (!counts && join.release.empty()) return {};
+  const Contents contents = learn_contents(join.release, join.manifest, join.plan ? &*join.plan : nullptr);
+  return counts ? contents : Contents{};
+}
+
+void Oracle::define(const ReleaseName& name, const Contents& contents, bool exact) {
+  if (!releases_.contains(name)) {
+    releases_[name] = {contents, exact, {}};
+    return;
+  }
+  KnownRelease& known = releases_[name];
+  const bool old_has_new = has_all(known.contents, contents);
+  const bool new_has_old = has_all(contents, known.contents);
+  if (!exact && !known.exact) {  // "the union of the forward plans that named it"
+    known.contents.listed.insert(contents.listed.begin(), contents.listed.end());
+    return;
+  }
+  if (!exact && old_has_new) return;  // "An exact set that contains the plan stays as it is"
+  const bool same = exact && new_has_old && (old_has_new || !known.exact);
+  // "Any other change of a name's set redefines it."
+  if (!same && known.redefined != now_ && gone_.contains(name)) {
+    gone_[ReleaseName{}] = std::max(gone_[ReleaseName{}], gone_[name]);
+    gone_.erase(name);
+  }
+  known = {contents, exact, same ? known.redefined : now_};
+}
+
+// A migration is known while it is applied, or a release or a ballot lists it.
+void Oracle::forget_unused(const Contents& newest) {
+  std::set<Migration> used = applied_;
+  const auto use = [&](const Contents& contents) { used.insert(contents.listed.begin(), contents.listed.end()); };
+  use(newest);
+  for (const auto& [name, release] : releases_) use(release.contents);
+  for (const auto& [party, vote] : votes_) use(vote.contents);
+  const auto unused = [&](const auto& entry) { return !used.contains(entry.first); };
+  std::erase_if(stages_, unused);
+  std::erase_if(changed_, unused);
+  for (auto& [party, vote] : votes_) std::erase_if(vote.since, unused);
+}
+
+Reply Oracle::run(const RegisterRelease& registered) {
+  learn_contents(registered.release, registered.manifest, nullptr);
+  return say(Verdict::kDone);
+}
+
+// --- The history -----------------------------------------------------------------------------------------------------
+
+void Oracle::mark(const Migration& one, bool applied) {
+  if (applied ? applied_.insert(one).second : applied_.erase(one) > 0) changed_[one] = arrivals_;
+}
+
+void Oracle::see_step(const Step& step) {
+  const Migration one = migration(step);
+  if (step.direction == Direction::kDown) {
+    for (const auto& [other, stage] : stages_) {
+      if (other.first == one.first) mark(other, false);
+    }
+  } else if ((knows_history_ || stages_.contains(one)) && !applied_.contains(one)) {
+    stages_[one] = step.stage;
+    mark(one, true);
+  }
+}
+
+// A checksum that was applied stays so while the history has its ID: the new one was accepted as equal.
+void Oracle::see_history(const std::vector<ListedStep>& applied) {
+  std::map<std::string, Stage> ids;
+  for (const ListedStep& step : applied) {
+    ids[step.id.value] = step.stage;
+    mark({step.id.value, step.checksum.substr(0, 16)}, true);
+  }
+  for (const Migration& one : std::set<Migration>(applied_)) {
+    if (ids.contains(one.first)) {
+      stages_[one] = ids[one.first];
+    } else {
+      mark(one, false);
+    }
+  }
+  knows_history_ = true;
+}
+
+// "The list is ignored if it was read before a lingering round succeeded, unless the joiner states that it has
+// checked."
+void Oracle::see_history(const Join& join) {
+  for (const Game& game : games_) {
+    if (!game.retired && game.state == State::kSucceeded && !join.checked && read_before(*join.snapshot, game)) return;
+  }
+  if (join.snapshot->applied) return see_history(*join.snapshot->applied);
+  if (!knows_history_) return;
+  for (const Step& step : join.snapshot->recent) see_step(step);
+}
+
+void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
+  for (std::size_t i = 0; i < steps_done && i < game.plan.steps.size(); ++i) {
+    use_permits(game.plan.steps[i]);
+    if (game.plan.opaque) continue;
+    see_step(game.plan.steps[i]);
+    if (reverts(game.plan)) annul_all();
+  }
+}
+
+// --- Ballots ---------------------------------------------------------------------------------------------------------
+
+// "A ballot supports a step if it is current, its set contains the step, and it was cast after the step was last seen
+// to be applied or reverted."
+bool Oracle::backs(const LastVote& vote, const Migration& one) const {
+  return vote.voter.vote_until > now_ && was_for(vote, one);
+}
+
+bool Oracle::was_for(const LastVote& vote, const Migration& one) const {
+  return has(vote.contents, one) && (!changed_.contains(one) || vote.voter.arrival > changed_.at(one));
+}
+
+Instant Oracle::backed_since(const LastVote& vote, const Migration& one) {
+  return vote.since.contains(one) ? vote.since.at(one) : vote.voter.came;
+}
+
+bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& asked) {
+  LastVote vote{voter, contents, asked, {}, {}, {}};
+  vote.voter.arrival = ++arrivals_;
+  vote.voter.votes_since = now_;
+  const auto keep = [](std::vector<IncarnationId>& list, const IncarnationId& who) {
+    std::erase(list, who);
+    list.push_back(who);
+    if (list.size() > 16) list.erase(list.begin());
+  };
+  bool changed = true;
+  if (votes_.contains(voter.party)) {
+    const LastVote& before = votes_[voter.party];
+    // "For each pending step that both support, the party keeps the earlier time."
+    for (const auto& [one, stage] : stages_) {
+      const bool pending = !applied_.contains(one) && stage != Stage::kPreDeploy;
+      if (pending && backs(before, one) && backs(vote, one)) vote.since[one] = backed_since(before, one);
+    }
+    const bool differs = before.voter.release != voter.release || before.contents != contents;
+    vote.replaced = before.replaced;
+    for (const IncarnationId& who : before.casters) {
+      if (who != voter.who) keep(differs ? vote.replaced : vote.casters, who);
+    }
+    std::erase(vote.replaced, voter.who);
+    changed = differs || before.voter.vote_until <= now_;
+  }
+  keep(vote.casters, voter.who);
+  // "The processes that cast the old one leave their gathering rounds."
+  for (Game& game : games_) {
+    for (Seat& seat : game.seats) {
+      if (game.state != State::kGathering || seat.standing != Standing::kLive) continue;
+      if (std::ranges::count(vote.replaced, seat.who) == 0) continue;
+      unvote(seat);
+      seat.standing = Standing::kLeft;
+    }
+  }
+  votes_[voter.party] = vote;
+  if (votes_.size() > rules_.parties_max) {
+    votes_.erase(std::ranges::min_element(votes_, {}, [](const auto& entry) { return entry.second.voter.arrival; }));
+  }
+  return changed;
+}
+
+void Oracle::annul(LastVote& vote) const {
+  vote.voter.vote_until = std::min(vote.voter.vote_until, now_);
+  vote.contents = {};
+}
+
+void Oracle::annul_all() {
+  for (auto& [party, vote] : votes_) annul(vote);
+}
+
+// --- The quorum of one step ------------------------------------------------------------------------------------------
+
+// "A party that is not a member, and not excused, counts for the steps from the start of the plan up to the first that
+// its ballot does not support."
+std::map<PartyName, const Oracle::Seat*> Oracle::backers(const Game& game, std::size_t index) const {
+  std::map<PartyName, const Seat*> found;
+  for (const auto& [party, vote] : votes_) {
+    bool lends = game.state == State::kGathering && borrows(game.plan);
+    for (std::size_t i = 0; i <= index; ++i) lends = lends && backs(vote, migration(game.plan.steps[i]));
+    if (lends) found[party] = &vote.voter;
+  }
+  for (const Seat& seat : game.seats) {
+    if (seat.standing == Standing::kLive) found[seat.party] = speaker(game, seat.party);
+  }
+  for (const auto& [party, until] : excused_) found.erase(party);
+  return found;
+}
+
+std::vector<const Oracle::Seat*> Oracle::backers_on_roster(const Game& game, std::size_t index) const {
+  std::vector<const Seat*> seats;
+  for (const auto& [party, seat] : backers(game, index)) {
+    if (game.effective.roster.empty() || game.effective.roster.contains(party)) seats.push_back(seat);
+  }
+  return seats;
+}
+
+// Whether `parties` "meet the round's quorum, and also the effective quorum that each lent ballot asked for".
+bool Oracle::suffice(const Game& game, std::size_t index, const std::set<PartyName>& parties) const {
+  const auto meet = [&](const Quorum& quorum) {
+    return parties.size() >= quorum.parties && std::ranges::includes(parties, quorum.roster);
+  };
+  for (const auto& [party, seat] : backers(game, index)) {
+    if (speaker(game, party) == nullptr && !meet(effective(votes_.at(party).asked))) return false;
+  }
+  return game.effective.parties > 0 && meet(game.effective);
+}
+
+std::size_t Oracle::steps_voted(const Game& game) const {
+  std::size_t index = 0;
+  for (; index < game.plan.steps.size(); ++index) {
+    std::set<PartyName> parties;
+    for (const auto& [party, seat] : backers(game, index)) parties.insert(party);
+    if (!suffice(game, index, parties)) break;
+  }
+  return index;
+}
+
+// The earliest time at which the parties that count for the step now were enough; the last arrival if they are not.
+Instant Oracle::quorum_since(const Game& game, std::size_t index) const {
+  const Migration one = migration(game.plan.steps[index]);
+  std::map<Instant, std::set<PartyName>> arrivals;
+  for (const auto& [party, seat] : backers(game, index)) {
+    Instant since = seat->votes_since == Instant{} ? seat->came : seat->votes_since;
+    if (borrows(game.plan) && votes_.contains(party) && backs(votes_.at(party), one)) {
+      since = std::min(since, backed_since(votes_.at(party), one));
+    }
+    arrivals[since].insert(party);
+  }
+  std::set<PartyName> arrived;
+  for (const auto& [since, parties] : arrivals) {
+    arrived.insert(parties.begin(), parties.end());
+    if (suffice(game, index, arrived)) return since;
+  }
+  return arrivals.empty() ? now_ : arrivals.rbegin()->first;
+}
+
+std::string Oracle::releases_picture() const {
+  std::ostringstream out;
+  const auto draw = [&](const Contents& contents) {
+    out << " floor " << contents.floor << " lists";
+    for (const auto& [id, checksum] : contents.listed) out << ' ' << id << ':' << checksum;
+  };
+  out << (knows_history_ ? "\nhistory" : "\nno history");
+  for (const auto& [id, checksum] : applied_) out << ' ' << id << ':' << checksum;
+  for (const auto& [name, release] : releases_) {
+    out << "\nrelease " << name.value << (release.exact ? " exact" : " partial") << " redefined "
+        << release.redefined.ms;
+    draw(release.contents);
+  }
+  for (const auto& [party, vote] : votes_) {
+    out << "\nballot " << party.value << ' ' << vote.voter.release.value << " of " << plain(vote.asked) << " until "
+        << vote.voter.vote_until.ms;
+    draw(vote.contents);
+    for (const auto& [one, stage] : stages_) {
+      if (backs(vote, one)) out << " supports " << one.first << ':' << one.second << '@' << backed_since(vote, one).ms;
+    }
+    for (const IncarnationId& who : vote.casters) out << " cast " << who.value;
+    for (const IncarnationId& who : vote.replaced) out << " replaced " << who.value;
+  }
+  return out.str();
+}
+
+}  // namespace syzygy::round
