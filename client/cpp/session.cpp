@@ -218,7 +218,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
 
 BootTime Session::Impl::join_until() const {
   // With nothing pending, the result is immediate even if no daemon records the visit.
-  if (!pending_.plan) return std::min(join_deadline(), plus(join_began_, options_.leave_bound));
+  if (may_go_unheard()) return std::min(join_deadline(), plus(join_began_, options_.leave_bound));
   if (ever_joined_) return join_deadline();
   return std::min(deadline_, plus(join_began_, client_->options().connect_timeout));
 }
@@ -226,7 +226,7 @@ BootTime Session::Impl::join_until() const {
 std::optional<Happening> Session::Impl::go_on_joining() {
   if (!join_flight_) {
     const BootTime now = BootClock::now();
-    const bool visit = !pending_.plan;
+    const bool visit = may_go_unheard();
     const BootTime give_up = join_until();
     if (now >= give_up) {
       Error why = link().unreachable(now - join_began_);
@@ -253,7 +253,7 @@ std::optional<Happening> Session::Impl::go_on_joining() {
     if (auto hopeless = link().hopeless(flight->line(), why, join_until(), stop_)) {
       why.error = *std::move(hopeless);
       why.passing = false;
-      if (pending_.plan) return Unreachable{std::move(why.error)};
+      if (!may_go_unheard()) return Unreachable{std::move(why.error)};
     }
   }
   return join_failed(std::move(why));
@@ -264,7 +264,7 @@ std::optional<Happening> Session::Impl::join_failed(Failed why) {
     // Nothing is pending even if the daemon is unavailable. A rejection, for example of the binding, does matter.
     const bool trouble = why.error.code == ErrorCode::kUnavailable || why.error.code == ErrorCode::kResourceExhausted ||
                          why.error.code == ErrorCode::kInternal;
-    if (!pending_.plan && trouble) {
+    if (may_go_unheard() && trouble) {
       return finish(Ending::kNothingPending, view(), RoundId(), std::move(why.error.message));
     }
     return Refused{std::move(why.error)};
@@ -276,7 +276,7 @@ std::optional<Happening> Session::Impl::join_failed(Failed why) {
     pause = join_backoff_.pause(chance(), why.error.retry_after);
   }
   join_at_ = plus(BootClock::now(), pause);
-  if (pause > Duration{0} && !contact_told_lost_ && pending_.plan) {  // no endpoint answered
+  if (pause > Duration{0} && !contact_told_lost_ && !may_go_unheard()) {  // no endpoint answered
     contact_told_lost_ = true;
     return ContactLost{std::move(why.error), false};
   }
@@ -399,6 +399,8 @@ std::optional<Happening> Session::Impl::follow(const View& view, const moves::Wa
     idle = self_.running == Token{} && !self_.settling;
   }
   if (!idle || !is_gathering(view.get(), round) || BootClock::now() >= deadline_) return std::nullopt;
+  // Another party came with the whole plan after the prefix was offered: start over, so that the two meet again.
+  if (prefix_ && !divergences(*view, round).empty() && BootClock::now() >= reread_at_) prefix_.reset();
   if (before != view && hints_at_change(before.get(), *view, round)) {
     reread_at_ = std::min(reread_at_, plus(reread_last_, kRereadApart));
   }

@@ -89,6 +89,8 @@ class Session::Impl {
   bool cancel_join();
   void end_membership();
   void join_again();
+  // With nothing pending the daemon need not hear of the join, unless it is a vote, which must replace the last one.
+  [[nodiscard]] bool may_go_unheard() const { return !pending_.plan && options_.vote_for.count() == 0; }
   void change_prefix(std::optional<v1::Plan> prefix);
   std::optional<Happening> succeeded(Ending ending, const View& view, const RoundId& round, std::string warning);
   [[nodiscard]] BootTime join_deadline() const { return std::max(deadline_, may_rejoin_until_); }

@@ -377,12 +377,13 @@ Stats EngineOfLanes::stats() const {
 }  // namespace
 
 Error target_unknown(const TargetName& target) {
-  return Error{ErrorCode::kNotFound,
-               "TARGET_UNKNOWN",
-               "target " + printable(target.value, kNameBytesMax) +
-                   " not found: no party has joined it and it has no settings; syzygy status lists the known targets",
-               {{"target", target.value}},
-               std::nullopt};
+  return Error{
+      ErrorCode::kNotFound,
+      "TARGET_UNKNOWN",
+      "target " + printable(target.value, kNameBytesMax) +
+          " not found: no party has joined it and it has no settings; syzygy target list shows the known targets",
+      {{"target", target.value}},
+      std::nullopt};
 }
 
 std::unique_ptr<Engine> make_engine(Store& store, Options options) {

@@ -73,18 +73,17 @@ TEST(GateNotes, AnOverrideShowsWhatItCoversAndWhenItEnds) {
 }
 
 TEST(EmptyVote, SaysWhetherItWasRecorded) {
-  EXPECT_THAT(empty_vote_note(nullptr, "eu", "v1").warning, testing::HasSubstr("still counts"));
   v1::Target view;
-  EXPECT_EQ(empty_vote_note(&view, "eu", "v1").warning, "") << "an older daemon, without an earlier vote";
+  EXPECT_EQ(empty_vote_note(view, "eu", "v1").warning, "") << "an older daemon, without an earlier vote";
   v1::Round& round = *view.add_rounds();
   round.set_state(v1::ROUND_STATE_GATHERING);
   v1::Member& member = *round.add_members();
   member.set_party("eu");
   member.set_absent(true);
-  EXPECT_THAT(empty_vote_note(&view, "eu", "v1").warning, testing::HasSubstr("Upgrade syzygyd"));
+  EXPECT_THAT(empty_vote_note(view, "eu", "v1").warning, testing::HasSubstr("Upgrade syzygyd"));
   add_voter(view, "eu", "v1");
-  EXPECT_EQ(empty_vote_note(&view, "eu", "v1").summary, "; voted for release v1");
-  EXPECT_THAT(empty_vote_note(&view, "eu", "v2").summary, testing::HasSubstr("replaced"));
+  EXPECT_EQ(empty_vote_note(view, "eu", "v1").summary, "; voted for release v1");
+  EXPECT_THAT(empty_vote_note(view, "eu", "v2").summary, testing::HasSubstr("replaced"));
 }
 
 TEST(PrefixSummary, CountsTheEarlierSteps) {

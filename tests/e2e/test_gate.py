@@ -184,9 +184,9 @@ class Votes(GateTest):
         self.assertEqual(self.result()["outcome"], "vote_replaced")
         self.has_columns("fax", "telex")
 
-    def test_an_empty_vote_warns_if_it_cannot_reach_the_daemon(self):
+    def test_an_empty_vote_fails_if_it_cannot_reach_the_daemon(self):
         self.app.connection = ["--daemon", nobody()]
-        self.assertRegex(self.exits(0, self.app.vote("eu", "v1")).err, "warning: .*still counts")
+        self.exits(69, self.app.vote("eu", "v1", "--connect-timeout", "500ms"))
 
     def test_abort_and_withdraw_end_votes(self):
         app = self.app

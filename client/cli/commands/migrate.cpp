@@ -256,8 +256,9 @@ class NativeRunner : public Runner {
     const Settings& s = context_.settings;
     if (earlier > 0) ended.outcome = "applied";
     if (earlier > 0 || !deferred_.empty()) ended.message = count_text(earlier, !s.revert_to.empty()) + deferred_;
-    if (!s.vote) return;
-    const VoteNote note = empty_vote_note(session_->view().get(), s.party, s.release);
+    const auto view = session_->view();
+    if (!s.vote || view == nullptr) return;
+    const VoteNote note = empty_vote_note(*view, s.party, s.release);
     if (!note.warning.empty()) context_.reporter.warn(note.warning);
     ended.message += note.summary;
   }

@@ -43,20 +43,15 @@ std::string votes_text(const v1::Round& round) {
   return text + ", " + listed(missing) + (missing.size() == 1 ? " is" : " are") + " missing";
 }
 
-VoteNote empty_vote_note(const v1::Target* view, const std::string& party, const std::string& release) {
+VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release) {
   const std::string stale = "the previous vote of " + legible(party);
-  if (view == nullptr) {
-    return {"; the vote was not recorded",
-            "the vote did not reach the daemon, so " + stale +
-                ", if any, still counts. Rerun this command when the daemon is available, especially after a rollback"};
-  }
-  for (const v1::Region& region : view->regions()) {
+  for (const v1::Region& region : view.regions()) {
     if (region.party() != party || !region.has_voted_at()) continue;
     if (region.vote_release() != release) return {"; a later vote has replaced this one", ""};
     return {release.empty() ? "; voted" : "; voted for release " + legible(release), ""};
   }
   const auto is_own_vote = [&](const v1::Member& member) { return member.party() == party && member.absent(); };
-  for (const v1::Round& round : view->rounds()) {
+  for (const v1::Round& round : view.rounds()) {
     if (round.state() != v1::ROUND_STATE_GATHERING || std::ranges::none_of(round.members(), is_own_vote)) continue;
     return {"; the vote was not recorded", "this daemon ignores a vote with nothing pending, so " + stale +
                                                " still counts. Upgrade syzygyd, then rerun this command"};

@@ -15,7 +15,7 @@ struct VoteNote {
   std::string summary;  // appended to the final line
   std::string warning;
 };
-// `view` is the daemon's answer, or null if there was none.
-VoteNote empty_vote_note(const v1::Target* view, const std::string& party, const std::string& release);
+// `view` is the daemon's answer.
+VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release);
 
 }  // namespace syzygy::cli
