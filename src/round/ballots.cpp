@@ -20,23 +20,39 @@ void append(std::vector<IncarnationId>& list, const IncarnationId& incarnation) 
 }
 
 // The processes of a replaced vote must not keep counting for it.
-void dismiss(Draft& draft, const Ballot& ballot) {
+void dismiss(Draft& draft, const Ballot& ballot, const std::string& why) {
   for (Round& round : draft.record.rounds) {
     if (round.state != State::kGathering || PLANTED(replaced_voter_stays)) continue;
     for (Member& member : round.members) {
       if (member.standing != Standing::kLive || std::ranges::count(ballot.replaced, member.incarnation) == 0) continue;
-      end_vote(draft, round, member, "the party voted again");
+      end_vote(draft, round, member, why);
       if (member.standing == Standing::kLeft) continue;
       member.standing = Standing::kLeft;
-      draft.note(EventKind::kPartyLeft, &round, member).text = "the party voted again";
+      draft.note(EventKind::kPartyLeft, &round, member).text = why;
     }
   }
+}
+
+// By ID, because a client may list the history without checksums.
+bool is_pending_and_gated(const Catalog& catalog, const StepKey& key, const CatalogEntry& entry) {
+  return !entry.applied && entry.stage != Stage::kPreDeploy && !catalog.is_applied(key.id);
+}
+
+// Also clears an expired ballot, whose steps would otherwise be reported as waiting for a new vote.
+void end_ballot(Ballot& ballot, Instant now) {
+  ballot.voter.vote_until = std::min(ballot.voter.vote_until, now);
+  ballot.steps = {};
+  ballot.since.clear();
+}
+
+bool supported_before_expiry(const Catalog& catalog, const Ballot& ballot, const StepKey& key) {
+  return supports(catalog, ballot, key, Instant{});
 }
 
 void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
   const Catalog& catalog = *draft.record.catalog;
   for (const auto& [key, entry] : catalog.steps) {
-    if (entry.applied || entry.stage == Stage::kPreDeploy || PLANTED(vote_restarts_hold)) continue;
+    if (!is_pending_and_gated(catalog, key, entry) || PLANTED(vote_restarts_hold)) continue;
     if (supports(catalog, before, key, draft.now) && catalog.contains(ballot.steps, key)) {
       ballot.since[entry.number] = supported_since(catalog, before, key);
     }
@@ -75,33 +91,64 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked)
   }
   std::erase(ballot.replaced, ballot.voter.incarnation);
   append(ballot.casters, ballot.voter.incarnation);
-  dismiss(draft, ballot);
+  dismiss(draft, ballot, "the party voted again");
   const PartyName party = ballot.voter.party;
   record.ballots[party] = std::move(ballot);
   return changed;
 }
 
-bool end_ballot(Draft& draft, Ballot& ballot) {
-  // Also of an expired ballot, whose steps would otherwise be reported as waiting for a new vote.
-  ballot.steps = {};
-  ballot.since.clear();
-  if (!ballot.is_current(draft.now)) return false;
-  ballot.voter.vote_until = draft.now;
-  return true;
+void revoke_ballot(Draft& draft, Ballot& ballot, const std::string& why) {
+  end_ballot(ballot, draft.now);
+  for (const IncarnationId& caster : std::exchange(ballot.casters, {})) append(ballot.replaced, caster);
+  dismiss(draft, ballot, why);
+  for (Round& round : draft.record.rounds) {
+    for (Member& member : round.members) {
+      if (round.state == State::kGathering && member.party == ballot.voter.party) end_vote(draft, round, member, why);
+    }
+  }
 }
 
 void end_ballots(Draft& draft) {
-  for (auto& [party, ballot] : draft.record.ballots) end_ballot(draft, ballot);
+  for (auto& [party, ballot] : draft.record.ballots) end_ballot(ballot, draft.now);
 }
 
-void end_ballots_for(Draft& draft, const Plan& plan) {
+void revoke_ballots_for(Draft& draft, const Plan& plan) {
   if (!takes_ballots(plan) || PLANTED(abort_keeps_ballots)) return;
   for (auto& [party, ballot] : draft.record.ballots) {
-    const auto supported = [&](const Step& step) {  // whether or not the ballot has expired
-      return is_gated(plan, step) && supports(*draft.record.catalog, ballot, key_of(step), Instant{});
+    const auto supported = [&](const Step& step) {
+      return is_gated(plan, step) && supported_before_expiry(*draft.record.catalog, ballot, key_of(step));
     };
-    if (std::ranges::any_of(plan.steps, supported)) end_ballot(draft, ballot);
+    if (std::ranges::any_of(plan.steps, supported)) revoke_ballot(draft, ballot, "its vote was aborted");
   }
+}
+
+std::vector<PartyName> revoke_pending_ballots(Draft& draft) {
+  const Catalog& catalog = *draft.record.catalog;
+  std::vector<PartyName> parties;
+  for (auto& [party, ballot] : draft.record.ballots) {
+    const auto supported = [&](const auto& step) {
+      return is_pending_and_gated(catalog, step.first, step.second) &&
+             supported_before_expiry(catalog, ballot, step.first);
+    };
+    if (std::ranges::none_of(catalog.steps, supported)) continue;
+    revoke_ballot(draft, ballot, "its vote was aborted");
+    parties.push_back(party);
+  }
+  return parties;
+}
+
+Manifest retained_steps(const Record& record, const PartyName& party, const StepSet& shipped) {
+  const Catalog& catalog = *record.catalog;
+  const auto ballot = record.ballots.find(party);
+  Manifest retained;
+  if (ballot == record.ballots.end()) return retained;
+  for (const auto& [key, entry] : catalog.steps) {
+    if (!entry.applied && !catalog.is_applied(key.id) && supports(catalog, ballot->second, key, record.now) &&
+        catalog.contains(shipped, key) && ballot->second.steps.lists(entry.number)) {
+      retained.steps.push_back({key.id, key.checksum, entry.stage});
+    }
+  }
+  return retained;
 }
 
 void forget_old_ballots(Draft& draft) {

@@ -72,7 +72,9 @@ void freeze(Draft& draft, Round& round) {
 bool all_would_follow(const Record& record, const Round& round) {
   return std::ranges::all_of(round.members, [&](const Member& member) {
     if (member.standing != Standing::kLive) return true;
-    return member.absent ? record.ballots.contains(member.party) : member.accepts_prefix;
+    if (!member.absent) return member.accepts_prefix;
+    const auto ballot = record.ballots.find(member.party);
+    return ballot != record.ballots.end() && ballot->second.is_current(record.now);
   });
 }
 

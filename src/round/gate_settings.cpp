@@ -196,11 +196,18 @@ class GateChange {
     if (!declared.all_steps) declared.steps = waiting_steps(record_);
     Catalog catalog = *record_.catalog;
     const Release* release = catalog.find(ReleaseName{set_.compatible});
+    // A second service may have a directory of its own, which says nothing about this target's files.
+    const bool shares_history =
+        release != nullptr && release->exact && std::ranges::any_of(catalog.steps, [&](const auto& step) {
+          return release->steps.lists(step.second.number) && catalog.is_applied(step.first.id) &&
+                 catalog.contains_applied(release->steps, step.first.id);
+        });
     for (auto& [key, entry] : catalog.steps) {
       if (entry.stage == Stage::kPreDeploy || declared.all_steps) continue;
-      if (!entry.applied) {
+      if (!catalog.is_applied(key.id)) {
         declared.steps.insert(tag_of(key));
-      } else if (release != nullptr && release->exact && !catalog.contains_applied(release->steps, key.id)) {
+      } else if (entry.applied && shares_history && !catalog.contains_applied(release->steps, key.id)) {
+        declared.steps.insert(tag_of(key));
         entry.removed_at = release->registered_at;
       }
     }

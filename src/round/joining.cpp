@@ -348,8 +348,10 @@ Reply visit(Draft& draft, const Join& join) {
 
 // Votes that ask for different quorums gather in separate rounds, and count for each other through their ballots.
 bool votes_apart(const Record& record, const Round& round, const Join& join) {
-  const auto is_vote = [](const Member& member) {
-    return member.standing != Standing::kLive || member.vote_until != Instant{};
+  const auto is_vote = [&](const Member& member) {
+    const auto ballot = record.ballots.find(member.party);  // a repeated vote takes over from a process that waits
+    return member.standing != Standing::kLive || member.vote_until != Instant{} ||
+           (ballot != record.ballots.end() && std::ranges::count(ballot->second.casters, member.incarnation) > 0);
   };
   return join.vote_for.count() > 0 && join.quorum && takes_ballots(round.plan) && disagrees(record, round, join) &&
          std::ranges::all_of(round.members, is_vote) && !PLANTED(quorum_cannot_change);
@@ -389,7 +391,7 @@ Reply route(Draft& draft, const Join& join) {
   if (held != nullptr) {
     if (held->state == State::kIndeterminate && !PLANTED(indeterminate_not_told))
       return told(Verdict::kIndeterminate, *held);
-    if (const auto at = meets(*held, join, hash)) {
+    if (const auto at = meets(*held, join, hash); at && !votes_apart(record, *held, join)) {
       if (auto refusal = disagrees(record, *held, join)) return *refusal;
       return move_in(draft, *held, join, *at);
     }
@@ -409,13 +411,15 @@ Reply route(Draft& draft, const Join& join) {
 StepSet learn_set(Draft& draft, const Join& join) {
   // A revert names the release to return to, but runs from the directory of a later one.
   if (join.plan && (join.plan->opaque || !is_forward(*join.plan))) return {};
-  const bool pre_deploy = join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
-  const bool votes = join.vote_for.count() > 0 && !pre_deploy && (join.manifest || (join.plan && is_gated(*join.plan)));
-  if (!votes && join.release.empty()) return {};
   if (!join.manifest && !join.plan) return {};
+  const bool votes = join.vote_for.count() > 0 && (join.manifest || is_gated(*join.plan));
+  if (!votes && join.release.empty()) return {};
   StepSet steps = learn_release(draft, join.release, join.manifest ? *join.manifest : manifest_of(*join.plan),
                                 join.manifest.has_value());
-  return votes ? steps : StepSet{};
+  if (!votes) return {};
+  if (!is_pre_deploy(join)) return steps;
+  const Manifest retained = retained_steps(draft.record, join.party, steps);
+  return retained.steps.empty() ? StepSet{} : learn_release(draft, {}, retained, false);
 }
 
 }  // namespace
@@ -481,7 +485,7 @@ Reply on_join(Draft& draft, const Join& join) {
   if (is_replaced(record, join)) {
     if (!join.plan) return visit(draft, join);
     Reply reply = done();
-    reply.notice = "a later vote of " + join.party.value + " has replaced this one";
+    reply.notice = "this vote of " + join.party.value + " was replaced, withdrawn or aborted";
     return reply;
   }
   Reply reply = join.plan ? route(draft, join) : visit(draft, join);
@@ -489,7 +493,9 @@ Reply on_join(Draft& draft, const Join& join) {
   record.archived = false;
   const bool entered = reply.verdict == Verdict::kWait;
   StepSet steps = learn_set(draft, join);
-  if (join.vote_for.count() > 0) record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
+  if (join.vote_for.count() > 0 && (join.plan || !PLANTED(empty_vote_ignored))) {
+    record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
+  }
   if (entered) {
     const Round& round = *draft.find(*reply.round);
     reply.notice = and_also(and_also(reply.notice, excuse_notice(record, round)), unseen_notice(draft, round, join));

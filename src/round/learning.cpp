@@ -87,7 +87,12 @@ void learn_outcome(Draft& draft, const Round& round) {
   const std::span<const Step> steps = std::span(round.plan.steps).first(done);
   end_waivers(record.gate, steps);
   if (round.plan.opaque) return;
-  if (!steps.empty() && !is_forward(round.plan)) end_ballots(draft);
+  if (!steps.empty() && !is_forward(round.plan)) {
+    for (auto& [party, ballot] : record.ballots) {
+      if (!ballot.steps.ranges.empty()) revoke_ballot(draft, ballot, "a migration was reverted; vote again");
+    }
+    end_ballots(draft);
+  }
   if (record.catalog->steps.empty() && !record.catalog->has_history) return;
   Catalog catalog = *record.catalog;
   for (const Step& step : steps) catalog.record(step, record.order, draft.now);

@@ -188,7 +188,9 @@ Reply on_renew(Draft& draft, const Renew& renew) {
 void on_grace(Draft& draft, const Grace& grace) {
   if (draft.record.graced_boot == grace.boot) return;
   draft.record.graced_boot = grace.boot;
-  if (draft.record.gate.expire_after.count() > 0) draft.record.gate.expiry_from = draft.now;
+  // After an outage every instance is silent until its sidecar has reconnected.
+  ReleaseGate& gate = draft.record.gate;
+  if (gate.expire_after.count() > 0) gate.expiry_from = draft.now + draft.settings.presence_lease;
   std::size_t extended = 0;
   const auto extend = [&](auto& holder) {
     // Once per lease: only a real renewal allows another grace, so that a crash loop cannot extend a lease

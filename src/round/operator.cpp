@@ -18,12 +18,10 @@ Reply no_such_round(const Record& record, const RoundId& id) {
 
 void sever_one(Draft& draft, Round& round, const SeverRound& command) {
   const std::string why = "aborted by " + command.actor + ": " + command.reason;
-  if (!round.sever) end_ballots_for(draft, round.plan);
   if (round.state == State::kGathering) {
     round.sever = Sever{command.actor, command.reason, draft.now, {}};  // so that its members learn the reason
     return draft.end(round, State::kDissolved, why);
   }
-  if (round.sever) return;  // the first sever is kept
   if (round.grant && round.grant->unsure) assume_run(draft, round);
   round.sever = Sever{command.actor, command.reason, draft.now, {}};
   const Duration lease = round.grant ? round.grant->lease_ttl : draft.settings.lease;
@@ -38,6 +36,25 @@ void sever_one(Draft& draft, Round& round, const SeverRound& command) {
     outcome.message = why + (round.last_run ? "" : "; nothing was applied");
     draft.conclude(round, State::kFailed, std::move(outcome));
   }
+}
+
+// Votes for a later step outlive their round when another round applies its first steps.
+Reply sever_ballots(Draft& draft, const SeverRound& command) {
+  std::string names;
+  for (const PartyName& party : revoke_pending_ballots(draft)) {
+    Event& event = draft.note(EventKind::kPartyLeft);
+    event.party = party;
+    event.actor = command.actor;
+    event.text = "its vote was aborted: " + command.reason;
+    names += (names.empty() ? "" : ", ") + party.value;
+  }
+  if (names.empty()) {
+    return refused(ErrorCode::kNotFound, "NOTHING_TO_SEVER",
+                   "target " + draft.record.target.value + " has no active round to abort");
+  }
+  Reply reply = done();
+  reply.notice = "no round was active; ended the votes of " + names;
+  return reply;
 }
 
 bool is_in_use(const Record& record) {
@@ -103,10 +120,7 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
       if (round.state == State::kGathering) chosen.push_back(round.id);
     }
   }
-  if (chosen.empty()) {
-    return refused(ErrorCode::kNotFound, "NOTHING_TO_SEVER",
-                   "target " + record.target.value + " has no active round to abort");
-  }
+  if (chosen.empty()) return sever_ballots(draft, sever);
   if (draft.find(chosen.front())->state == State::kIndeterminate && !PLANTED(severs_unknown)) {
     return refused(
         ErrorCode::kFailedPrecondition, "ROUND_INDETERMINATE",
@@ -118,7 +132,10 @@ Reply on_sever(Draft& draft, const SeverRound& sever) {
   reply.verdict = Verdict::kDone;
   reply.rounds = chosen;
   reply.round = chosen.front();
+  std::erase_if(chosen, [&](const RoundId& id) { return draft.find(id)->sever.has_value(); });  // the first is kept
   for (const RoundId& id : chosen) sever_one(draft, *draft.find(id), sever);
+  // Afterwards, so that the members of these rounds are told of the sever and not of a revoked vote.
+  for (const RoundId& id : chosen) revoke_ballots_for(draft, draft.find(id)->plan);
   return reply;
 }
 

@@ -218,7 +218,9 @@ Reply on_attend(Draft& draft, const Attend& attend) {
 
 Reply on_rejected(Draft& draft, const RejectedReport& report) {
   ReleaseGate& gate = draft.record.gate;
-  const Duration lease = draft.settings.presence_lease;
+  // A rejection must outlast the wait of a refused sidecar between two attempts, however short the presence lease is.
+  constexpr Duration kRejectionMin{90'000};
+  const Duration lease = std::max(draft.settings.presence_lease, kRejectionMin);
   // The caller is not trusted: it can neither add a name to the record nor cause a write with each request.
   if (!known_parties(draft.record).contains(report.party)) return done();
   const auto [rejection, is_new] = gate.rejected.try_emplace(report.party, Rejection{draft.now, draft.now});

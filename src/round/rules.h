@@ -35,6 +35,9 @@ bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& w
 // Ends the earlier votes of the party of `now`, which is voting in round `in`. Returns the time since which the party
 // has voted for this plan and release without a break. (voting.cpp)
 Instant end_other_votes(Draft& draft, const Round& in, const Member& now);
+inline bool is_pre_deploy(const Join& join) {
+  return join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
+}
 // Records the vote of a join that was answered with `reply`, and decides whether the voter stays to apply. (voting.cpp)
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply);
 // Opens the next generation with the votes of each round that failed, or whose quorum changed, in this step.
@@ -45,11 +48,16 @@ void reopen_with_votes(Draft& draft);
 bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked);
 // Whether the join repeats a vote that a later one of its party has replaced.
 bool is_replaced(const Record& record, const Join& join);
-// False if it had ended before.
-bool end_ballot(Draft& draft, Ballot& ballot);
+// Ends the ballot and the party's votes in gathering rounds, and dismisses the processes that cast it.
+void revoke_ballot(Draft& draft, Ballot& ballot, const std::string& why);
+// Ends all ballots, and nothing else.
 void end_ballots(Draft& draft);
-// Ends those that support a gated step of the plan.
-void end_ballots_for(Draft& draft, const Plan& plan);
+// Revokes those that support a gated step of the plan, or did until they expired.
+void revoke_ballots_for(Draft& draft, const Plan& plan);
+// Likewise for any gated step that is not applied. Returns their parties.
+std::vector<PartyName> revoke_pending_ballots(Draft& draft);
+// What a pre-deploy vote for `shipped` keeps: the pending steps in it that the party's ballot supports.
+Manifest retained_steps(const Record& record, const PartyName& party, const StepSet& shipped);
 void forget_old_ballots(Draft& draft);
 Instant forget_at(const Ballot& ballot);
 

@@ -25,8 +25,11 @@ bool meets(const Quorum& quorum, std::span<const Support::Backer> backers) {
 bool takes_ballots(const Plan& plan) { return !plan.opaque && is_gated(plan) && is_forward(plan); }
 
 bool supports(const Catalog& catalog, const Ballot& ballot, const StepKey& key, Instant now) {
-  const CatalogEntry* entry = catalog.find(key);
-  const bool spent = entry != nullptr && entry->changed >= ballot.voter.order && !PLANTED(ballots_count_twice);
+  const auto changed_since = [&](const CatalogEntry* entry) {
+    return entry != nullptr && entry->changed >= ballot.voter.order && !PLANTED(ballots_count_twice);
+  };
+  // A client may list the history without checksums.
+  const bool spent = changed_since(catalog.find(key)) || changed_since(catalog.find(StepKey{key.id, ""}));
   return ballot.is_current(now) && !spent && catalog.contains(ballot.steps, key);
 }
 

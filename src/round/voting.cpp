@@ -80,8 +80,13 @@ namespace {
 
 // A voter stays if steps of its plan can run and no other process is there to apply them.
 bool must_stay(const Record& record, const Round& round, const Member& voter) {
+  const auto electable = [&](const PartyName& party) {
+    const std::set<PartyName>& roster = round.effective.roster;
+    return round.state != State::kGathering ||
+           (!record.excuses.contains(party) && (roster.empty() || roster.contains(party)));
+  };
   const bool another = std::ranges::any_of(round.members, [&](const Member& other) {
-    return other.incarnation != voter.incarnation && is_present(other) && other.may_apply;
+    return other.incarnation != voter.incarnation && is_present(other) && other.may_apply && electable(other.party);
   });
   if (!voter.may_apply || another || PLANTED(nobody_stays)) return false;
   if (round.state != State::kGathering) return true;
@@ -89,9 +94,10 @@ bool must_stay(const Record& record, const Round& round, const Member& voter) {
 }
 
 // A vote that was cast while its round was running may have been replaced since.
-bool still_supports(const Record& record, const PartyName& party, const Plan& plan) {
-  const auto ballot = record.ballots.find(party);
-  if (!takes_ballots(plan) || ballot == record.ballots.end()) return true;
+bool still_supports(const Record& record, const Member& member, const Plan& plan) {
+  const auto ballot = record.ballots.find(member.party);
+  if (ballot == record.ballots.end()) return true;
+  if (!takes_ballots(plan)) return std::ranges::count(ballot->second.replaced, member.incarnation) == 0;
   return std::ranges::all_of(plan.steps, [&](const Step& step) {
     return ballot->second.is_current(record.now) && record.catalog->contains(ballot->second.steps, key_of(step));
   });
@@ -111,26 +117,26 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
                        std::string(to_string(round.state)) + "; to stop the round, run syzygy abort --target " +
                        record.target.value + " --reason \"...\"");
   }
+  const std::string why = "the vote was withdrawn" + (vote.reason.empty() ? "" : ": " + vote.reason);
   Reply reply;
   for (Round& round : record.rounds) {
     if (is_final(round.state)) continue;
     for (Member& member : round.members) {
       if (member.party != vote.party) continue;
-      if (end_vote(draft, round, member, "the vote was withdrawn" + (vote.reason.empty() ? "" : ": " + vote.reason)))
-        reply.round = round.id;
+      if (end_vote(draft, round, member, why)) reply.round = round.id;
     }
   }
   const auto ballot = record.ballots.find(vote.party);
   const bool had_ballot = ballot != record.ballots.end() && ballot->second.is_current(draft.now);
-  if (had_ballot) end_ballot(draft, ballot->second);
   if (!reply.round && !had_ballot) {
     return refused(ErrorCode::kNotFound, "VOTE_UNKNOWN",
                    vote.party.value + " has no current vote on target " + record.target.value);
   }
+  if (ballot != record.ballots.end()) revoke_ballot(draft, ballot->second, why);
   if (!reply.round) {
     Event& event = draft.note(EventKind::kPartyLeft);
     event.party = vote.party;
-    event.text = "the vote was withdrawn" + (vote.reason.empty() ? "" : ": " + vote.reason);
+    event.text = why;
   }
   reply.vote_changed = true;
   reply.verdict = Verdict::kDone;
@@ -141,7 +147,14 @@ Reply withdraw_vote(Draft& draft, const Vote& vote) {
 
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply) {
   Record& record = draft.record;
-  const Quorum asked = record.pin ? record.pin->quorum : join.quorum.value_or(Quorum{});
+  Quorum asked = record.pin ? record.pin->quorum : join.quorum.value_or(Quorum{});
+  if (is_pre_deploy(join) && !steps.ranges.empty()) {  // the steps that it retains keep their conditions
+    const Ballot& before = record.ballots.at(join.party);
+    asked = before.asked;
+    voter.hold = before.voter.hold;
+    voter.unattended = before.voter.unattended;
+    voter.vote_until = before.voter.vote_until;
+  }
   reply.vote_changed = cast_ballot(draft, voter, std::move(steps), asked);
   if (reply.verdict == Verdict::kWait) {
     Round& round = *draft.find(*reply.round);
@@ -155,7 +168,7 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
   // It entered no round, but it still replaces the party's votes for other plans.
   const PlanHash hash = join.plan ? plan_hash(*join.plan) : PlanHash{};
   for (Round& round : record.rounds) {
-    if (round.state != State::kGathering || round.hash == hash || PLANTED(empty_vote_ignored)) continue;
+    if (round.state != State::kGathering || round.hash == hash) continue;
     for (Member& member : round.members) {
       if (member.party == join.party) end_vote(draft, round, member, "the party voted again");
     }
@@ -222,7 +235,7 @@ void reopen_with_votes(Draft& draft) {
     std::vector<Member> votes;
     for (const Member& member : was->members) {
       if (member.standing != Standing::kLive || member.vote_until <= draft.now) continue;
-      if (!still_supports(record, member.party, was->plan)) continue;
+      if (!still_supports(record, member, was->plan)) continue;
       votes.push_back(member);
       votes.back().absent = true;
       votes.back().declined_until = Instant{};

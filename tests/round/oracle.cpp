@@ -395,7 +395,7 @@ void Oracle::pass_time() {
 void Oracle::give_grace(const Grace& grace) {
   if (boot_ == grace.boot) return;
   boot_ = grace.boot;
-  expiry_from_ = now_;
+  expiry_from_ = now_ + rules_.presence_lease;
   const auto extend = [&](auto& lease) {
     const Instant full = now_ + lease.term;
     if (lease.graced || lease.until >= full) return;
@@ -461,11 +461,12 @@ void Oracle::elect() {
     }
     if (chosen == nullptr) continue;
     if (ready == game.plan.steps.size()) return give(game, Seat(*chosen), false);
-    // "Every waiting process accepts prefixes, and every absent member's party has a ballot."
+    // "Every waiting process accepts prefixes, and every absent member's party has a current ballot."
     bool all_follow = true;
     for (const Seat& seat : game.seats) {
       if (seat.standing != Standing::kLive) continue;
-      all_follow = all_follow && (seat.absent ? votes_.contains(seat.party) : seat.accepts_prefix);
+      const bool has_ballot = votes_.contains(seat.party) && votes_[seat.party].voter.vote_until > now_;
+      all_follow = all_follow && (seat.absent ? has_ballot : seat.accepts_prefix);
     }
     if (all_follow) prefixes[game.id] = ready;
   }
@@ -681,6 +682,15 @@ std::optional<Reply> Oracle::disagree(const Game& game, const Join& join) const 
   return std::nullopt;
 }
 
+// "The exception is a vote that disagrees with a round that takes ballots and whose live members all vote."
+bool Oracle::votes_apart(const Game& game, const Join& join) const {
+  for (const Seat& seat : game.seats) {
+    const bool cast_it = votes_.contains(seat.party) && std::ranges::count(votes_.at(seat.party).casters, seat.who) > 0;
+    if (seat.standing == Standing::kLive && seat.vote_until == Instant{} && !cast_it) return false;
+  }
+  return join.vote_for.count() > 0 && join.quorum && borrows(game.plan) && disagree(game, join);
+}
+
 Oracle::Seat Oracle::new_seat(const Join& join, std::size_t has_from, std::uint64_t arrival) const {
   Seat seat;
   seat.party = join.party;
@@ -813,7 +823,7 @@ Reply Oracle::route(const Join& join) {
   }
   if (Game* held = holder()) {
     if (held->state == State::kIndeterminate) return say(Verdict::kIndeterminate, held->id);
-    if (const auto from = fits(*held, join)) {
+    if (const auto from = fits(*held, join); from && !votes_apart(*held, join)) {
       if (auto refusal = disagree(*held, join)) return *refusal;
       return sit_down(*held, join, *from);
     }
@@ -827,14 +837,9 @@ Reply Oracle::route(const Join& join) {
     if (game.state != State::kGathering) continue;
     ++gathering;
     if (game.plan != *join.plan) continue;
-    const std::optional<Reply> refusal = disagree(game, join);
-    if (!refusal) return sit_down(game, join, 0);
-    // "The exception is a vote that disagrees with a round that takes ballots and whose live members all vote."
-    bool all_vote = join.vote_for.count() > 0;
-    for (const Seat& seat : game.seats) {
-      if (seat.standing == Standing::kLive && seat.vote_until == Instant{}) all_vote = false;
-    }
-    if (!all_vote || !join.quorum || !borrows(game.plan)) return *refusal;
+    if (votes_apart(game, join)) continue;
+    if (auto refusal = disagree(game, join)) return *refusal;
+    return sit_down(game, join, 0);
   }
   if (gathering >= rules_.gathering_max) return no("GATHERING_LIMIT");
   if (!pin_ && !join.quorum) return no("QUORUM_MISSING");
@@ -1102,17 +1107,24 @@ Reply Oracle::run(const SeverRound& sever) {
       if (game.state == State::kGathering) chosen.push_back(&game);
     }
   }
-  if (chosen.empty()) return no("NOTHING_TO_SEVER");
+  if (chosen.empty()) {  // "If no round is active, it revokes those for any pending gated step."
+    bool any = false;
+    for (auto& [party, vote] : votes_) {
+      for (const auto& [one, stage] : stages_) {
+        if (!pending(one) || !was_for(vote, one)) continue;
+        revoke(vote);
+        any = true;
+      }
+    }
+    return any ? say(Verdict::kDone) : no("NOTHING_TO_SEVER");
+  }
   if (chosen.front()->state == State::kIndeterminate) return no("ROUND_INDETERMINATE");
   Reply reply = say(Verdict::kDone, chosen.front()->id);
+  std::vector<Step> aborted;
   for (Game* game : chosen) {
     reply.rounds.push_back(game->id);
-    // "A sever ends the ballots that support one of its gated steps, or did until they expired."
     for (const Step& step : game->plan.steps) {
-      if (game->severed_until || !borrows(game->plan) || !gated(game->plan, step)) continue;
-      for (auto& [party, vote] : votes_) {
-        if (was_for(vote, migration(step))) annul(vote);
-      }
+      if (!game->severed_until && borrows(game->plan) && gated(game->plan, step)) aborted.push_back(step);
     }
     if (game->state == State::kGathering) {
       finish(*game, State::kDissolved);
@@ -1124,6 +1136,12 @@ Reply Oracle::run(const SeverRound& sever) {
     if (game->run && !game->run->fenced) wait += rules_.lock_delay_unfenced;
     game->severed_until = now_ + wait;
     if (!game->run || game->run->ended) tell(*game, State::kFailed, Token{}, false);
+  }
+  // "A sever revokes the ballots that support one of the round's gated steps, or did until they expired."
+  for (const Step& step : aborted) {
+    for (auto& [party, vote] : votes_) {
+      if (was_for(vote, migration(step))) revoke(vote);
+    }
   }
   return reply;
 }
@@ -1231,7 +1249,10 @@ Instant Oracle::vote_anew(const Game& in, const Seat& now) {
 // "Whose vote completes the quorum stays, unless somebody else waits who can apply."
 Reply Oracle::stay_or_go(Game& game, Seat& seat) {
   bool another = false;
-  for (const Seat& other : game.seats) another = another || (&other != &seat && waits(other) && other.may_apply);
+  for (const Seat& other : game.seats) {
+    const bool electable = game.state != State::kGathering || counted(game).contains(other.party);
+    another = another || (&other != &seat && waits(other) && other.may_apply && electable);
+  }
   const bool has_prefix = seat.accepts_prefix && usable(game.plan, steps_voted(game)) > 0;
   const bool wanted = game.state != State::kGathering || complete(game) || has_prefix;
   if (seat.may_apply && wanted && !another) {
@@ -1245,7 +1266,16 @@ Reply Oracle::stay_or_go(Game& game, Seat& seat) {
 
 // "A join with a vote that is not refused replaces the previous vote, even if it has nothing pending."
 Reply Oracle::vote_with(const Join& join, const Contents& contents, Reply reply) {
-  const bool changed = cast(new_seat(join, 0, 0), contents, pin_ ? *pin_ : join.quorum.value_or(Quorum{}));
+  Seat voter = new_seat(join, 0, 0);
+  Quorum asked = pin_ ? *pin_ : join.quorum.value_or(Quorum{});
+  if (before_deploy(join) && !contents.listed.empty()) {  // "with their quorum, hold and expiry"
+    const LastVote& before = votes_.at(join.party);
+    asked = before.asked;
+    voter.hold = before.voter.hold;
+    voter.unattended = before.voter.unattended;
+    voter.vote_until = before.voter.vote_until;
+  }
+  const bool changed = cast(voter, contents, asked);
   if (reply.verdict == Verdict::kWait) {
     Game& game = *find(*reply.round);
     reply = stay_or_go(game, *std::ranges::find(game.seats, join.request.incarnation, &Seat::who));
@@ -1272,8 +1302,8 @@ Reply Oracle::run(const Vote& vote) {
       }
     }
     const bool had_ballot = votes_.contains(vote.party) && votes_[vote.party].voter.vote_until > now_;
-    if (had_ballot) annul(votes_[vote.party]);
     if (!from && !had_ballot) return no("VOTE_UNKNOWN");
+    if (votes_.contains(vote.party)) revoke(votes_[vote.party]);
     Reply reply = say(Verdict::kDone, from);
     reply.vote_changed = true;
     return reply;
@@ -1327,6 +1357,8 @@ void Oracle::gather_for_votes() {
       if (const auto vote = votes_.find(seat.party); vote != votes_.end() && borrows(was.plan)) {
         replaced = vote->second.voter.vote_until <= now_;
         for (const Step& step : was.plan.steps) replaced = replaced || !has(vote->second.contents, migration(step));
+      } else if (vote != votes_.end()) {
+        replaced = std::ranges::count(vote->second.replaced, seat.who) > 0;
       }
       if (replaced) continue;
       again.seats.push_back(seat);

@@ -182,6 +182,8 @@ class Oracle {
   void gather_for_votes();
 
   static Migration migration(const Step& step);
+  static bool before_deploy(const Join& join);
+  static void keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who);
   static bool reverts(const Plan& plan);
   static bool borrows(const Plan& plan);
   bool has(const Contents& contents, const Migration& wanted) const;
@@ -202,6 +204,11 @@ class Oracle {
   bool cast(const Seat& voter, const Contents& contents, const Quorum& asked);
   void annul(LastVote& vote) const;
   void annul_all();
+  void revoke(LastVote& vote);
+  void dismiss(const LastVote& vote);
+  bool is_applied(const std::string& id) const;
+  bool pending(const Migration& one) const;
+  bool votes_apart(const Game& game, const Join& join) const;
   std::map<PartyName, const Seat*> backers(const Game& game, std::size_t index) const;
   std::vector<const Seat*> backers_on_roster(const Game& game, std::size_t index) const;
   bool suffice(const Game& game, std::size_t index, const std::set<PartyName>& parties) const;

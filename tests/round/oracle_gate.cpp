@@ -266,7 +266,18 @@ void Oracle::declare_compatible(const SetGate& set) {
   if (set.compatible_scope != CompatibleScope::kKnownSteps) return;
   Permit permit = permit_for_waiting();
   for (const auto& [one, stage] : stages_) {
-    if (stage != Stage::kPreDeploy && !applied_.contains(one)) permit.steps.emplace(Direction::kUp, one);
+    if (pending(one)) permit.steps.emplace(Direction::kUp, one);
+  }
+  // "If a release is named exactly and ships an applied step, [it] also covers the applied steps that it lacks."
+  if (const auto known = releases_.find(ReleaseName{set.compatible}); known != releases_.end() && known->second.exact) {
+    const Contents& contents = known->second.contents;
+    const bool ships_applied = std::ranges::any_of(contents.listed, [&](const Migration& one) {
+      return is_applied(one.first) && has_applied(contents, one.first);
+    });
+    for (const Migration& one : applied_) {
+      const bool lacked = stages_.at(one) != Stage::kPreDeploy && !has_applied(contents, one.first);
+      if (ships_applied && lacked) permit.steps.emplace(Direction::kUp, one);
+    }
   }
   if (!permit.steps.empty()) compatible_[set.compatible] = permit;
 }

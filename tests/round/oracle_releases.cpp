@@ -14,6 +14,16 @@ bool Oracle::reverts(const Plan& plan) {
   return std::ranges::count(plan.steps, Direction::kDown, &Step::direction) > 0;
 }
 
+bool Oracle::before_deploy(const Join& join) {
+  return join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
+}
+
+bool Oracle::is_applied(const std::string& id) const { return std::ranges::count(applied_, id, &Migration::first) > 0; }
+
+bool Oracle::pending(const Migration& one) const {
+  return !is_applied(one.first) && stages_.at(one) != Stage::kPreDeploy;
+}
+
 bool Oracle::borrows(const Plan& plan) { return gated(plan) && !plan.opaque && !reverts(plan); }
 
 // "A set contains a step if it lists the ID with the same checksum, with an empty checksum, or with one that the
@@ -35,12 +45,8 @@ bool Oracle::has_all(const Contents& whole, const Contents& part) const {
 
 // If the history does not show the ID, any checksum may be the applied one.
 bool Oracle::has_applied(const Contents& contents, const std::string& id) const {
-  bool shown = false;
-  for (const Migration& one : applied_) {
-    if (one.first == id && has(contents, one)) return true;
-    shown = shown || one.first == id;
-  }
-  return !shown && has(contents, {id, ""});
+  if (!is_applied(id)) return has(contents, {id, ""});
+  return std::ranges::any_of(applied_, [&](const Migration& one) { return one.first == id && has(contents, one); });
 }
 
 Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::optional<Manifest>& manifest,
@@ -64,14 +70,20 @@ Oracle::Contents Oracle::learn_contents(const ReleaseName& name, const std::opti
 }
 
 // Returns the set of the join's ballot: "the join's manifest or, without one, the steps of its gated plan. It is empty
-// for a pre-deploy vote, an opaque plan and a revert."
+// for an opaque plan and a revert."
 Oracle::Contents Oracle::learn_contents(const Join& join) {
   if (join.plan ? join.plan->opaque || reverts(*join.plan) : !join.manifest) return {};
-  const bool pre_deploy = join.plan ? join.plan->stage == PlanStage::kPreDeploy : join.pre_deploy;
-  const bool counts = join.vote_for.count() > 0 && !pre_deploy && (join.manifest || gated(*join.plan));
+  const bool counts = join.vote_for.count() > 0 && (join.manifest || gated(*join.plan));
   if (!counts && join.release.empty()) return {};
   const Contents contents = learn_contents(join.release, join.manifest, join.plan ? &*join.plan : nullptr);
-  return counts ? contents : Contents{};
+  if (!counts || !before_deploy(join)) return counts ? contents : Contents{};
+  // "A pre-deploy vote adds no step."
+  Contents retained;
+  if (!votes_.contains(join.party)) return retained;
+  for (const Migration& one : votes_[join.party].contents.listed) {
+    if (!is_applied(one.first) && backs(votes_[join.party], one) && has(contents, one)) retained.listed.insert(one);
+  }
+  return retained;
 }
 
 void Oracle::define(const ReleaseName& name, const Contents& contents, bool exact) {
@@ -165,7 +177,8 @@ void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
     use_permits(game.plan.steps[i]);
     if (game.plan.opaque) continue;
     see_step(game.plan.steps[i]);
-    if (reverts(game.plan)) annul_all();
+    if (!reverts(game.plan)) continue;
+    for (auto& [party, vote] : votes_) vote.contents.listed.empty() ? annul(vote) : revoke(vote);
   }
 }
 
@@ -178,40 +191,24 @@ bool Oracle::backs(const LastVote& vote, const Migration& one) const {
 }
 
 bool Oracle::was_for(const LastVote& vote, const Migration& one) const {
-  return has(vote.contents, one) && (!changed_.contains(one) || vote.voter.arrival > changed_.at(one));
+  for (const Migration& seen : {one, Migration{one.first, ""}}) {
+    if (changed_.contains(seen) && changed_.at(seen) >= vote.voter.arrival) return false;
+  }
+  return has(vote.contents, one);
 }
 
 Instant Oracle::backed_since(const LastVote& vote, const Migration& one) {
   return vote.since.contains(one) ? vote.since.at(one) : vote.voter.came;
 }
 
-bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& asked) {
-  LastVote vote{voter, contents, asked, {}, {}, {}};
-  vote.voter.arrival = ++arrivals_;
-  vote.voter.votes_since = now_;
-  const auto keep = [](std::vector<IncarnationId>& list, const IncarnationId& who) {
-    std::erase(list, who);
-    list.push_back(who);
-    if (list.size() > 16) list.erase(list.begin());
-  };
-  bool changed = true;
-  if (votes_.contains(voter.party)) {
-    const LastVote& before = votes_[voter.party];
-    // "For each pending step that both support, the party keeps the earlier time."
-    for (const auto& [one, stage] : stages_) {
-      const bool pending = !applied_.contains(one) && stage != Stage::kPreDeploy;
-      if (pending && backs(before, one) && backs(vote, one)) vote.since[one] = backed_since(before, one);
-    }
-    const bool differs = before.voter.release != voter.release || before.contents != contents;
-    vote.replaced = before.replaced;
-    for (const IncarnationId& who : before.casters) {
-      if (who != voter.who) keep(differs ? vote.replaced : vote.casters, who);
-    }
-    std::erase(vote.replaced, voter.who);
-    changed = differs || before.voter.vote_until <= now_;
-  }
-  keep(vote.casters, voter.who);
-  // "The processes that cast the old one leave their gathering rounds."
+void Oracle::keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who) {
+  std::erase(list, who);
+  list.push_back(who);
+  if (list.size() > 16) list.erase(list.begin());
+}
+
+// "The processes that cast the old one leave their gathering rounds."
+void Oracle::dismiss(const LastVote& vote) {
   for (Game& game : games_) {
     for (Seat& seat : game.seats) {
       if (game.state != State::kGathering || seat.standing != Standing::kLive) continue;
@@ -220,6 +217,42 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
       seat.standing = Standing::kLeft;
     }
   }
+}
+
+// "It ends, so do the party's votes in gathering rounds, and its processes are treated as those of a replaced vote."
+void Oracle::revoke(LastVote& vote) {
+  annul(vote);
+  for (Game& game : games_) {
+    for (Seat& seat : game.seats) {
+      if (game.state == State::kGathering && seat.party == vote.voter.party) unvote(seat);
+    }
+  }
+  for (const IncarnationId& who : vote.casters) keep_newest(vote.replaced, who);
+  vote.casters.clear();
+  dismiss(vote);
+}
+
+bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& asked) {
+  LastVote vote{voter, contents, asked, {}, {}, {}};
+  vote.voter.arrival = ++arrivals_;
+  vote.voter.votes_since = now_;
+  bool changed = true;
+  if (votes_.contains(voter.party)) {
+    const LastVote& before = votes_[voter.party];
+    // "For each pending step that both support, the party keeps the earlier time."
+    for (const auto& [one, stage] : stages_) {
+      if (pending(one) && backs(before, one) && backs(vote, one)) vote.since[one] = backed_since(before, one);
+    }
+    const bool differs = before.voter.release != voter.release || before.contents != contents;
+    vote.replaced = before.replaced;
+    for (const IncarnationId& who : before.casters) {
+      if (who != voter.who) keep_newest(differs ? vote.replaced : vote.casters, who);
+    }
+    std::erase(vote.replaced, voter.who);
+    changed = differs || before.voter.vote_until <= now_;
+  }
+  keep_newest(vote.casters, voter.who);
+  dismiss(vote);
   votes_[voter.party] = vote;
   if (votes_.size() > rules_.parties_max) {
     votes_.erase(std::ranges::min_element(votes_, {}, [](const auto& entry) { return entry.second.voter.arrival; }));

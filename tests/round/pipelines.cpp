@@ -80,7 +80,9 @@ void Pipelines::adjust(Join& join, const Record& record) {
   for (std::size_t number = 1; join.snapshot && number <= applied; ++number) {
     const Step step = numbered_step(number, untidy_ && chance(10));
     join.snapshot->recent.push_back(step);
-    if (join.snapshot->applied) join.snapshot->applied->push_back({step.id, step.content, step.stage});
+    if (join.snapshot->applied) {
+      join.snapshot->applied->push_back({step.id, untidy_ && chance(5) ? "" : step.content, step.stage});
+    }
   }
   join.checked = join.checked || chance(20);
 

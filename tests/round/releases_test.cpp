@@ -236,6 +236,47 @@ TEST_F(Releases, AnAbortClearsTheStepsOfAnExpiredVote) {
   EXPECT_EQ(record_.ballots.at(expired).steps, StepSet{});
 }
 
+TEST_F(Releases, ADeletedFileIsExcusedInLaterReleasesOnly) {
+  report_history({expand("1"), drop("2"), expand("3")});
+  send(RegisterRelease{ReleaseName{"tidied"}, shipping({expand("1"), expand("3")})});
+  EXPECT_EQ(compatibility(record_, ReleaseName{"tidied"}).kind, Kind::kLacksApplied);
+  declare_compatible("tidied", CompatibleScope::kKnownSteps);
+  EXPECT_EQ(compatibility(record_, ReleaseName{"tidied"}).kind, Kind::kCompatible);
+  EXPECT_EQ(check(shipping({expand("1"), expand("3"), drop("4")})), is(Kind::kCompatible));
+  EXPECT_EQ(check(shipping({expand("1")})), is(Kind::kLacksApplied, "2"));
+}
+
+TEST_F(Releases, DeclaringAnOldReleaseCompatibleCoversNoOther) {
+  report_history({expand("1"), expand("2"), drop("3")});
+  const Manifest v41 = shipping({expand("1"), expand("2")});
+  send(RegisterRelease{ReleaseName{"v41"}, v41});
+  declare_compatible("v41", CompatibleScope::kKnownSteps);
+  EXPECT_EQ(compatibility(record_, ReleaseName{"v41"}).kind, Kind::kCompatible);
+  EXPECT_EQ(compatibility(record_, v41).kind, Kind::kCompatible);
+  EXPECT_EQ(check(shipping({expand("1")})), is(Kind::kLacksApplied, "3"));
+}
+
+TEST_F(Releases, ASecondServiceIsCompatibleOnlyByItsOwnDeclaration) {
+  report_history({expand("1"), drop("2"), expand("3")});
+  const ReleaseName report{"report-7"};
+  send(RegisterRelease{report, shipping({drop("9")})});
+  declare_compatible(report.value, CompatibleScope::kKnownSteps);
+  EXPECT_EQ(check(shipping({expand("1"), expand("3")})), is(Kind::kLacksApplied, "2"));
+  declare_compatible("report-*", CompatibleScope::kAllSteps);
+  EXPECT_EQ(compatibility(record_, report).kind, Kind::kCompatible);
+}
+
+TEST_F(Releases, AHistoryWithoutChecksumsAddsNothingToABallot) {
+  report_history({{StepId{"1"}, "", Stage::kUnknown}});
+  for (int i = 0; i < 2; ++i) {
+    Join join = visit();
+    join.manifest = shipping({drop("1"), drop("2")});
+    join.vote_for = Duration{60'000};
+    send(join);
+  }
+  EXPECT_EQ(record_.ballots.at(PartyName{"eu"}).since.size(), 1u);
+}
+
 TEST_F(Releases, CompatibleDeclarationsAreLimited) {
   for (int i = 0; i < 64; ++i) {
     ASSERT_EQ(declare_compatible("report-" + std::to_string(i), CompatibleScope::kAllSteps).verdict, Verdict::kDone);

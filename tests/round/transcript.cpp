@@ -174,6 +174,10 @@ class Story {
                                   : settings_.members_max) = static_cast<std::size_t>(number(words.at(1)));
       return {};
     }
+    if (verb == "presence-lease") {
+      settings_.presence_lease = Duration{millis(words.at(0))};
+      return {};
+    }
     if (verb == "quiet") {  // another server answers for the store: nothing is granted until then
       settings_.quiet_until.ms = 1'000'000 + millis(words.at(0));
       return {};

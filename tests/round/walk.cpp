@@ -239,19 +239,13 @@ class Walk {
       round.progress.reset();
       round.plan.target = TargetName{};
     }
-    // What a ballot supports is all that its order and the catalog's counters decide. No walk has a hold.
+    // A ballot matters only by what it supports and for how long. No walk has a hold, an excuse or two releases.
     std::string supported;
-    for (auto& [party, ballot] : r.ballots) {
-      for (const auto& [step, entry] : r.catalog->steps)
-        supported += supports(*r.catalog, ballot, step, now) ? '1' : '0';
-      Member voter;
-      voter.incarnation = ballot.voter.incarnation;
-      voter.vote_until = ballot.voter.vote_until;
-      left(voter.vote_until);
-      ballot.voter = std::move(voter);
-      ballot.since.clear();
-      std::ranges::sort(ballot.casters);
-      std::ranges::sort(ballot.replaced);
+    for (const auto& [party, ballot] : std::exchange(r.ballots, {})) {
+      for (const auto& [step, entry] : r.catalog->steps) {
+        if (!supports(*r.catalog, ballot, step, now)) continue;
+        supported += party.value + step.id.value + "@" + std::to_string(ballot.voter.vote_until.ms - now.ms);
+      }
     }
     if (!r.catalog->steps.empty()) {
       Catalog catalog = *r.catalog;
