@@ -14,6 +14,8 @@ target_link_libraries(sim PRIVATE syzygy_engine syzygy_round ${beside_the_engine
 add_test(NAME sim COMMAND sim --rounds 2000)
 set_tests_properties(sim PROPERTIES TIMEOUT 300 COST 60 ENVIRONMENT "${small_pieces}")
 
+add_subdirectory(fleet)
+
 if(NOT SYZYGY_ONCE)
   return()
 endif()

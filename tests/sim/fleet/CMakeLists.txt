@@ -1,0 +1,24 @@
+# Weeks of continuous delivery against the real round code (docs/simulation.md).
+# The operator's advice is compiled in, because syzygy_api would also link the engine and syzygy_round. Both programs share these objects,
+# and each links its own round library.
+set(advice cause.cpp cause_text.cpp gathering_cause.cpp lock_wait.cpp)
+list(TRANSFORM advice PREPEND ${CMAKE_SOURCE_DIR}/src/api/)
+add_library(syzygy_fleet_advice OBJECT ${advice})
+add_library(syzygy_fleet OBJECT
+  application.cpp applying.cpp clients.cpp incidents.cpp instances.cpp liveness.cpp operator.cpp pipelines.cpp safety.cpp shape.cpp week.cpp world.cpp)
+target_link_libraries(syzygy_fleet_advice PUBLIC syzygy_options)
+target_link_libraries(syzygy_fleet PUBLIC syzygy_options)
+
+add_executable(fleet main.cpp)
+target_link_libraries(fleet PRIVATE syzygy_fleet syzygy_fleet_advice syzygy_round)
+if(SYZYGY_SANITIZE)
+  add_test(NAME fleet COMMAND fleet --weeks 20)
+else()
+  add_test(NAME fleet COMMAND fleet --weeks 200)
+endif()
+set_tests_properties(fleet PROPERTIES TIMEOUT 300 ENVIRONMENT "${small_pieces}")
+
+if(SYZYGY_ONCE)
+  syzygy_test(fleet_planted_test LINK syzygy_fleet syzygy_fleet_advice syzygy_round_planted LABELS planted WHOLE SOURCES planted_test.cpp)
+  set_tests_properties(fleet_planted_test PROPERTIES ENVIRONMENT "${small_pieces}")
+endif()

@@ -1,0 +1,36 @@
+// safety.h - what must never happen (docs/simulation.md, "Properties").
+//
+// From the daemon's record it reads only which plan holds the target. A violation goes to World::fail().
+#pragma once
+
+#include "round/compatibility.h"
+#include "tests/sim/fleet/facts.h"
+
+namespace syzygy::fleet {
+
+class Safety {
+ public:
+  Safety(World& world, Facts& facts) : world_(world), facts_(facts) {}
+
+  // Judges the votes, the hold and the pause if a round was elected since the last look.
+  void look_for_election();
+  // The applier is about to make this change.
+  void check_change(const Change& change, Client client);
+  void check_can_deploy(std::size_t release, const round::Compatibility& answer);
+  // An instance was allowed to start on a schema that lacks one of its columns.
+  void check_broken_start(const Instance& instance, bool warned);
+
+ private:
+  void check_votes(const Change& drop);
+  void check_hold(const Change& drop);
+  [[nodiscard]] bool is_overridden(const Instance& instance, const Change& change) const;
+  [[nodiscard]] bool uses(const Instance& instance, const Change& change) const;
+
+  World& world_;
+  Facts& facts_;
+  RoundId running_;
+  bool reverting_ = false;
+  std::optional<Override> override_;  // that was in force at the election
+};
+
+}  // namespace syzygy::fleet
