@@ -305,7 +305,7 @@ struct RoundLoop {
       out.applier_party.clear();
     } else if (finished.ending == happening::Ending::kVoted) {  // only a replaced vote enters no round
       out.outcome = "vote_replaced";
-      out.message = "this vote was replaced and no longer counts; the party's later vote does";
+      out.message = "this vote no longer counts: it was replaced, withdrawn or aborted";
     }
     if (finished.ending == happening::Ending::kNothingPending) out.message = "nothing to do: no migration is pending";
     if (finished.ending == happening::Ending::kAlreadyApplied && out.message.empty()) {
