@@ -1,11 +1,14 @@
-// launcher.c - bin/syzygy and bin/syzygyd of the tarball and the wheel: starts the program with the C library that was packed with it.
+// launcher.c - bin/syzygy and bin/syzygyd of the tarball and the wheel: starts the program with the C library that was
+// packed with it.
 //
-// An ELF program names its loader by an absolute path, and the loader brings the machine's C library, which may be older than ours, musl, or
-// not there at all. This file is linked with nothing, so it runs on any kernel; it finds ../libexec/syzygy beside itself (also behind a
-// symbolic link) and becomes the loader there, which is told what to load from where. It costs 0.1 ms.
+// An ELF program names its loader by an absolute path, and the loader brings the machine's C library, which may be
+// older than ours, musl, or not there at all. This file is linked with nothing, so it runs on any kernel; it finds
+// ../libexec/syzygy beside itself (also behind a symbolic link) and becomes the loader there, which is told what to
+// load from where. It costs 0.1 ms.
 //
-// OpenSSL looks for the authorities where Debian keeps them. Where that folder is not there, SSL_CERT_FILE says where this machine does.
-// Built with -DPROGRAM='"syzygy"', and -DKERNEL_MAJOR, -DKERNEL_MINOR: the oldest kernel that the packed C library runs on.
+// OpenSSL looks for the authorities where Debian keeps them. Where that folder is not there, SSL_CERT_FILE says where
+// this machine does. Built with -DPROGRAM='"syzygy"', and -DKERNEL_MAJOR, -DKERNEL_MINOR: the oldest kernel that the
+// packed C library runs on.
 
 typedef unsigned long size;
 
@@ -76,7 +79,8 @@ static int kernel_is_too_old(const char* release) {
 // Puts `tail` behind the first `at` characters.
 static void join(char* path, size at, const char* tail) {
   const size more = length(tail);
-  if (at + more >= kPathMax) give_up("its path is too long: ", path, "");
+  if (at + more >= kPathMax)
+    give_up("the installation path is too long: ", path, "; install in a directory with a shorter path");
   for (size i = 0; i <= more; ++i) path[at + i] = tail[i];
 }
 
@@ -91,22 +95,24 @@ __attribute__((noreturn, used)) void begin(long* stack) {
 
   static char machine[6][65];
   if (call(kUname, (long)machine, 0, 0, 0) == 0 && kernel_is_too_old(machine[2])) {
-    give_up("this needs Linux " KERNEL " or newer, and here is ", machine[2], "");
+    give_up("requires Linux " KERNEL " or newer, but this host runs ", machine[2], "; upgrade the kernel");
   }
 
   long variable_count = 0;
   int certificates = 0;
   while (variables[variable_count] != 0) {
-    certificates |= begins_with(variables[variable_count], "SSL_CERT_FILE=") || begins_with(variables[variable_count], "SSL_CERT_DIR=");
+    certificates |= begins_with(variables[variable_count], "SSL_CERT_FILE=") ||
+                    begins_with(variables[variable_count], "SSL_CERT_DIR=");
     ++variable_count;
   }
 
-  // Where this program is: /proc says it with links resolved; without /proc the kernel has left the path that was started.
+  // Where this program is: /proc says it with links resolved; without /proc the kernel has left the path that was
+  // started.
   long at = call(kReadlinkat, kCurrentDirectory, (long)"/proc/self/exe", (long)here, kPathMax - 1);
   if (at <= 0) {
     const long* auxiliary = (const long*)(variables + variable_count + 1);
     while (auxiliary[0] != 0 && auxiliary[0] != kAuxiliaryExecutable) auxiliary += 2;
-    if (auxiliary[0] == 0) give_up("cannot find out where it is: is /proc mounted?", "", "");
+    if (auxiliary[0] == 0) give_up("cannot determine the path of this program; mount /proc", "", "");
     join(here, 0, (const char*)auxiliary[1]);
     at = (long)length(here);
   }
@@ -119,7 +125,8 @@ __attribute__((noreturn, used)) void begin(long* stack) {
   join(program, 0, here);
   join(program, end, "/" PROGRAM);
 
-  if (count + 8 > kArgumentsMax || variable_count + 2 > kEnvironmentMax) give_up("too many arguments or environment variables", "", "");
+  if (count + 8 > kArgumentsMax || variable_count + 2 > kEnvironmentMax)
+    give_up("too many arguments or environment variables; pass fewer", "", "");
   long n = 0;
   arguments[n++] = count > 0 ? given[0] : (char*)PROGRAM;
   arguments[n++] = (char*)"--inhibit-cache";
@@ -147,6 +154,7 @@ __attribute__((noreturn, used)) void begin(long* stack) {
   }
 
   const long error = call(kExecve, (long)loader, (long)arguments, (long)environment, 0);
-  if (error == kNotFound) give_up(loader, " is not there: ", "bin and libexec of the archive belong side by side");
-  give_up("the system does not let it start ", loader, "");
+  if (error == kNotFound)
+    give_up(loader, " does not exist; ", "keep the archive's bin and libexec in the same directory");
+  give_up("cannot execute ", loader, "; check its permissions, and that the file system is not mounted noexec");
 }

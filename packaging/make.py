@@ -30,7 +30,7 @@ from licences import maintainer, owners, shared_libraries, write_licences
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 HERE = os.path.join(ROOT, "packaging")
 PROGRAMS = {"syzygy": "client", "syzygyd": "daemon"}
-SUMMARY = "one database migration, applied once, for many clusters"
+SUMMARY = "zero-downtime schema migrations across clusters"
 # What Debian 12, 13 and Ubuntu 24.04 all have under the same name. The .deb packages carry the other libraries themselves.
 SHARED = re.compile(r"ld-linux-.*|lib(c|m|stdc\+\+|gcc_s|z|ssl|crypto|pq|sqlite3)\.so\.[0-9]+")
 
@@ -151,21 +151,21 @@ The folder "licences" beside this file has the notices and versions of the
 libraries that are linked into the program or installed with it.
 """
 DESCRIPTIONS = {
-    "syzygy": ("client: " + SUMMARY, "Recommends: ca-certificates, git\nSuggests: syzygyd\n", """\
- Several clusters run the same release against one database. "syzygy migrate"
- in the pipeline of each waits until all of them bring the same plan, has one
- of them apply it behind a fence in the database, and releases all with the
- same outcome. It reads the migrations of most tools, and judges and splits
- them.
+    "syzygy": ("client for " + SUMMARY, "Recommends: ca-certificates, git\nSuggests: syzygyd\n", """\
+ Syzygy coordinates schema migrations for applications that run in several
+ clusters and share one database. Run "syzygy migrate" in each cluster's
+ pipeline: when a quorum has joined with the same plan, one cluster applies it
+ and all receive the same outcome. The client also lints migration files and
+ splits them into pre-deploy (expand) and post-deploy (contract) stages.
  .
- The clusters meet at a daemon, which is in the package syzygyd."""),
-    "syzygyd": ("daemon: " + SUMMARY, "Recommends: ca-certificates\nSuggests: syzygy\n", """\
- The daemon at which the clusters of one migration meet. It gathers them,
- elects the one that applies it, replaces it when it is lost, and tells the
- others.
+ The daemon is in the package syzygyd."""),
+    "syzygyd": ("daemon for " + SUMMARY, "Recommends: ca-certificates\nSuggests: syzygy\n", """\
+ The Syzygy daemon waits for a quorum of clusters, elects one to apply the
+ migrations, elects another if that one is lost, and reports the outcome to
+ all of them.
  .
- It keeps its state in a directory of its own, in PostgreSQL or in Redis, and
- listens on the loopback until /etc/syzygy/syzygyd.toml says otherwise."""),
+ It stores its state in a local directory, PostgreSQL or Redis. By default it
+ listens only on the loopback interface; see /etc/syzygy/syzygyd.toml."""),
 }  # fmt: skip
 
 
@@ -270,7 +270,7 @@ def wheel(build: str, dist: str) -> None:
 Metadata-Version: 2.1
 Name: syzygy-cli
 Version: {VERSION}
-Summary: syzygy, the command: {SUMMARY}
+Summary: Command-line client for {SUMMARY}
 License: Apache-2.0
 Requires-Python: >=3.8
 Description-Content-Type: text/markdown

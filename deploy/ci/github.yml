@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # --since and --base ask git where the branch began
+          fetch-depth: 0 # --since and --base need the full history to find the merge base
       - name: What these migrations break, block, rewrite or lose
         run: >-
           docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository "$SYZYGY_IMAGE"

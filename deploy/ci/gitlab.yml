@@ -10,7 +10,7 @@ migrations:
   variables:
     SYZYGY_IMAGE: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
     MIGRATIONS: migrations
-    GIT_DEPTH: "0" # --since and --base ask git where the branch began
+    GIT_DEPTH: "0" # --since and --base need the full history to find the merge base
     # The checkout belongs to another user than the one that the image runs as.
     GIT_CONFIG_COUNT: "1"
     GIT_CONFIG_KEY_0: safe.directory
@@ -32,7 +32,7 @@ migrations-on-the-default-branch:
   variables:
     GIT_STRATEGY: none
   script:
-    - echo '[]' > gl-code-quality-report.json # what is merged is no news
+    - echo '[]' > gl-code-quality-report.json # an empty baseline: merged migrations are not reported
   artifacts:
     expire_in: never
     reports:

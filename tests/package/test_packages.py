@@ -125,7 +125,7 @@ class TarballTest(PackageTest):
         shutil.rmtree(system.root + "/usr/local/libexec")
         done = system.run("/usr/local/bin/syzygy", "--version")
         self.assertEqual(done.returncode, 126)
-        self.assertIn("bin and libexec of the archive belong side by side", done.stdout)
+        self.assertIn("keep the archive's bin and libexec in the same directory", done.stdout)
 
     def test_the_authorities_are_those_that_the_machine_trusts(self) -> None:
         system = self.system()

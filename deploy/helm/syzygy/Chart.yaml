@@ -1,6 +1,6 @@
 apiVersion: v2
 name: syzygy
-description: "Templates for an application's chart: a Job migrates, an init container waits for it, a sidecar reports which release runs"
+description: "Templates for an application's chart: a migration Job, an init container that waits for it, and a sidecar that reports the running release"
 type: library
 version: 0.2.0
 appVersion: 0.2.0

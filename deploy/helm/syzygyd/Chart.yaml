@@ -1,6 +1,6 @@
 apiVersion: v2
 name: syzygyd
-description: The Syzygy daemon, which coordinates the migrations of one database by many clusters
+description: The Syzygy daemon, which coordinates zero-downtime schema migrations across clusters
 type: application
 version: 0.2.0
 appVersion: 0.2.0
