@@ -26,7 +26,7 @@ REFERENCE = os.path.join(ROOT, "docs", "reference.md")
 OTHERS = set(
     """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --no-check-order
-    --only --installed --from-file --set""".split()
+    --only --installed --from-file --set --weeks""".split()
 )
 
 

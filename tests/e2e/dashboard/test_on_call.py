@@ -195,6 +195,7 @@ class OnCall(DashboardCase):
         show.wait_text('.party[data-party="dba"]', "reviewed")
         show.wait_text(".cause .sentence", "1 instance of v41 in eu-west is running")
         show.wait_text(".head .pill", "Held")
+        show.run("document.querySelector('#targets [data-target=gated]').scrollIntoView();")  # rows out of view are not rendered
         show.wait_text('#targets [data-target="gated"] .pill', "Held")
         self.assertEqual(show.all("li[data-holds]"), ["v41: 1 instance running"])
         self.assertEqual(show.all(".cause .command code")[0], "syzygy presence --target gated")
