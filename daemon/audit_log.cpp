@@ -81,7 +81,9 @@ Result<AuditLog::Head> AuditLog::head_of(const std::optional<Loaded>& loaded) {
   const bool known = in.number() == kAuditVersion;
   Head head{loaded->version, in.number(), in.string()};
   if (known && in.ok() && in.at_end()) return head;
-  return failure(ErrorCode::kDataLoss, "AUDIT_DAMAGED", "The audit log is damaged, or was written by a newer syzygyd.");
+  return failure(
+      ErrorCode::kDataLoss, "AUDIT_DAMAGED",
+      "The audit log is damaged, or was written by a newer syzygyd. After a downgrade, run the newer version again.");
 }
 
 Result<void> AuditLog::look_for_glass(const Head& head) {

@@ -219,12 +219,12 @@ std::string variable_of(const std::string& name) {
 Result<std::string> read_file(const std::string& path, std::string_view what) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
-    return bad(fmt::format("Cannot read the {} {}: it is a directory.", what, printable(path, 200)));
+    return bad(fmt::format("Cannot read the {} {}: it is a directory. Specify a file.", what, printable(path, 200)));
   }
   std::ifstream in(path, std::ios::binary);
   if (!in) {
-    return bad(
-        fmt::format("Cannot read the {} {}: {}.", what, printable(path, 200), std::system_category().message(errno)));
+    return bad(fmt::format("Cannot read the {} {}: {}. Check the path and its permissions.", what, printable(path, 200),
+                           std::system_category().message(errno)));
   }
   std::string content(kFileBytesMax + 1, '\0');
   in.read(content.data(), static_cast<std::streamsize>(content.size()));

@@ -89,9 +89,9 @@ std::string random_id() {
 Result<void> write_port_file(const std::string& path, const std::string& content) {
   const std::string temporary = path + ".new";
   const auto failed = [&] {
-    return failure(
-        ErrorCode::kUnavailable, "PORT_FILE",
-        fmt::format("Cannot write --port-file {}: {}.", printable(path, 200), std::system_category().message(errno)));
+    return failure(ErrorCode::kUnavailable, "PORT_FILE",
+                   fmt::format("Cannot write --port-file {}: {}. Check that its directory exists and is writable.",
+                               printable(path, 200), std::system_category().message(errno)));
   };
   const std::unique_ptr<std::FILE, decltype(&std::fclose)> file(std::fopen(temporary.c_str(), "we"), &std::fclose);
   if (!file) return failed();
@@ -415,7 +415,8 @@ int run(const Config& config) {
                                  {"pid", std::to_string(getpid())},
                                  {"file", config.file.empty() ? "none" : config.file}});
   if (config.store == "memory:") {
-    log::warning("the store is in memory: all state is lost on restart", {{"store", config.store}});
+    log::warning("the store is in memory: all state is lost on restart; use --store sqlite:DIRECTORY to keep it",
+                 {{"store", config.store}});
   } else if (config.store_chosen) {
     log::info("no --store given: using the default", {{"store", address::redacted(config.store)}});
   }

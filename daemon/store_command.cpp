@@ -508,7 +508,7 @@ Result<Moved> move(Store& from, Store& to) {
   if (!same) return std::unexpected(same.error());
   if (*same) {
     return failure(ErrorCode::kInvalidArgument, "STORE_ADDRESS_INVALID",
-                   fmt::format("--from and --to are the same store, {}.", from.describe()));
+                   fmt::format("--from and --to are the same store, {}. Set --to to the new store.", from.describe()));
   }
   for (Store* store : {&from, &to}) {
     if (auto free = nobody_uses(*store); !free) return std::unexpected(free.error());

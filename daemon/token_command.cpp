@@ -41,9 +41,9 @@ Result<std::vector<FileLine>> lines_in(const std::string& path) {
   std::ostringstream bytes;
   if (!in || !(bytes << in.rdbuf())) {
     if (in && about.st_size == 0) return lines;
-    return failure(
-        ErrorCode::kInvalidArgument, "TOKEN_FILE",
-        fmt::format("Cannot read the token file {}: {}.", printable(path, 200), std::system_category().message(errno)));
+    return failure(ErrorCode::kInvalidArgument, "TOKEN_FILE",
+                   fmt::format("Cannot read the token file {}: {}. Check the path and its permissions.",
+                               printable(path, 200), std::system_category().message(errno)));
   }
   const auto text = decode_text(bytes.str());
   if (!text) {
@@ -78,7 +78,8 @@ void print_warnings(const TokenCommand& command, const access::TokenFile& file) 
 
 int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& update) {
   if (auto ok = check_name("identity", command.name); !ok) return refuse(ok.error().message + ".");
-  if (command.name.starts_with('#')) return refuse("A name cannot begin with #, which starts a comment in the file.");
+  if (command.name.starts_with('#'))
+    return refuse("A name cannot begin with #, which starts a comment in the file. Choose another name.");
   const auto before = std::ranges::find_if(lines, [&](const FileLine& l) { return bears(l, command.name); });
   const auto kept = [&](const std::string& given, const std::string& had) { return given.empty() ? had : given; };
   std::string role, targets;
@@ -134,16 +135,17 @@ int remove(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate&
   if (command.older) {
     const auto of_it = [&](const FileLine& l) { return is_token_of(l, command.name); };
     if (std::ranges::count_if(lines, of_it) < 2) {
-      return refuse(fmt::format("Cannot use --older: {} does not have two tokens in {}.", printable(command.name),
-                                printable(command.file, 200)));
+      return refuse(fmt::format(
+          "Cannot use --older: {} does not have two tokens in {}. Omit --older to remove the name and its token.",
+          printable(command.name), printable(command.file, 200)));
     }
     lines.erase(std::ranges::find_if(lines, of_it));
   } else {
     std::erase_if(lines, [&](const FileLine& l) { return bears(l, command.name); });
   }
   if (lines.size() == before) {
-    return refuse(
-        fmt::format("Identity {} was not found in {}.", printable(command.name), printable(command.file, 200)));
+    return refuse(fmt::format("Identity {} was not found in {}. Check the name against that file.",
+                              printable(command.name), printable(command.file, 200)));
   }
   const auto left = access::read_token_file(joined(lines));
   if (left && left->credentials.empty()) {

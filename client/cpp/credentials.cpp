@@ -55,7 +55,8 @@ Result<std::string> read_token(const std::string& file) {
   const auto bad = [&](const std::string& why) { return bad_file("TOKEN_FILE", "The token file", file, why); };
   auto read = read_file(file, kMax);
   if (!read) return bad(read.error() + ". Set --token-file to the file that contains the bearer token.");
-  if (read->size() > kMax) return bad("is larger than 8 KiB: it is not a bearer token.");
+  if (read->size() > kMax)
+    return bad("is larger than 8 KiB: it is not a bearer token. Set --token-file to the file that contains the token.");
   const auto text = decode_text(*read);
   if (!text) return bad(text.error() + ".");
   // During a rotation the daemon's own file has two lines, and either token works.
@@ -80,13 +81,16 @@ Result<std::string> read_ca(const std::string& file) {
   }
   const auto bad = [&](const std::string& why) { return bad_file("CA_FILE", "The CA file", file, why); };
   auto read = read_file(file, kMax);
-  if (!read) return bad(read.error() + ".");
-  if (read->size() > kMax) return bad("is larger than 4 MiB: it is not a CA.");
+  if (!read) return bad(read.error() + ". Check the path in --ca-file and its permissions.");
+  if (read->size() > kMax)
+    return bad("is larger than 4 MiB: it is not a CA. Set --ca-file to the CA's certificate in PEM form.");
   const std::unique_ptr<BIO, int (*)(BIO*)> bio(BIO_new_mem_buf(read->data(), static_cast<int>(read->size())),
                                                 &BIO_free);
   const std::unique_ptr<X509, void (*)(X509*)> certificate(PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr),
                                                            &X509_free);
-  if (!certificate) return bad("holds no certificate in PEM form (-----BEGIN CERTIFICATE-----).");
+  if (!certificate)
+    return bad(
+        "holds no certificate in PEM form (-----BEGIN CERTIFICATE-----). Set --ca-file to the CA's certificate.");
   return std::move(*read);
 }
 

@@ -26,7 +26,7 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
     const std::lock_guard lock(mutex_);
     if (self_.running == Token{}) {
       return failure(ErrorCode::kFailedPrecondition, "NOT_ELECTED",
-                     "This process was not elected: there is no claim to confirm.");
+                     "This process was not elected: there is no claim to confirm. Wait for the election first.");
     }
     request.set_token(self_.running.value);
     request.set_round_id(self_.running_round.value);

@@ -40,7 +40,8 @@ Result<AuditEntry> decode_audit_entry(std::string_view bytes) {
   entry.answers = in.number();
   if (known && in.ok() && in.at_end()) return entry;
   return failure(ErrorCode::kDataLoss, "AUDIT_DAMAGED",
-                 "Cannot read an audit log entry: it is damaged, or was written by a newer syzygyd.");
+                 "Cannot read an audit log entry: it is damaged, or was written by a newer syzygyd. If a newer syzygyd "
+                 "has used this store, upgrade this one.");
 }
 
 std::string hash_of(const AuditEntry& entry) { return sha256_hex(encode(entry)); }

@@ -151,9 +151,9 @@ Result<std::string> GuardedTarget::accept(const StepId& step, const std::string&
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());
     const auto unknown = [&] {
-      return Result<std::string>{
-          std::unexpected(refused("STEP_UNKNOWN", "Step " + step.value + " is not applied in " + describe() +
-                                                      ": there is nothing to accept."))};
+      return Result<std::string>{std::unexpected(
+          refused("STEP_UNKNOWN", "Step " + step.value + " is not applied in " + describe() +
+                                      ": there is nothing to accept. Check the step ID with syzygy history."))};
     };
     if (*version == 0) return unknown();
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());

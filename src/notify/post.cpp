@@ -81,7 +81,7 @@ class Watched {
 
 // `late` is set to the error to report if the timeout expires in the current phase.
 asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket, const Url& url, const char*& late) {
-  late = "timed out resolving the host name";
+  late = "timed out resolving the host name; check DNS on the daemon's host";
   const auto lookup = look_up(url);
   Watched answer(io, lookup->done);
   co_await answer.readable(kTold);
@@ -89,7 +89,8 @@ asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket,
   if (::read(lookup->done, &came, sizeof came) != sizeof came) co_return not_sent(late);
   late = "timed out waiting for a response";
   if (lookup->error != 0) {
-    co_return not_sent(std::string("cannot resolve the host name: ") + ::gai_strerror(lookup->error));
+    co_return not_sent(std::string("cannot resolve the host name: ") + ::gai_strerror(lookup->error) +
+                       "; check the host name and DNS on the daemon's host");
   }
   std::vector<tcp::endpoint> places;
   for (const addrinfo* one = lookup->found; one != nullptr; one = one->ai_next) {
@@ -112,16 +113,18 @@ asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, co
   const auto [trouble] = co_await stream.async_handshake(asio::ssl::stream_base::client, kTold);
   if (!trouble) co_return Result<void>();
   const long verdict = ::SSL_get_verify_result(stream.native_handle());
-  if (verdict == X509_V_OK) co_return not_sent("TLS handshake failed: " + trouble.message());
-  co_return not_sent(std::string("certificate verification failed: ") + ::X509_verify_cert_error_string(verdict));
+  if (verdict == X509_V_OK)
+    co_return not_sent("TLS handshake failed: " + trouble.message() + "; check the URL's scheme and port");
+  co_return not_sent(std::string("certificate verification failed: ") + ::X509_verify_cert_error_string(verdict) +
+                     "; check the receiver's certificate, or set ca_file for a private CA");
 }
 
 std::unexpected<Error> no_reply(const Trouble& trouble) {
   if (trouble == http::error::end_of_stream || trouble == asio::ssl::error::stream_truncated) {
-    return not_sent("the connection was closed without a response");
+    return not_sent("the connection was closed without a response; check the URL's scheme and port");
   }
   const bool of_http = trouble.category() == http::make_error_code(http::error::bad_version).category();
-  return not_sent(of_http ? "the response is not HTTP" : trouble.message());
+  return not_sent(of_http ? "the response is not HTTP; check the URL's scheme and port" : trouble.message());
 }
 
 // Fills `reply` as it arrives, so that the status is known even if the body never comes.

@@ -175,9 +175,10 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
                                    "it stops. Set appendonly yes and appendfsync always.",
                                    where));
   } else if (!sync) {
-    warn("durability", fmt::format("Redis at {} does not report its appendfsync setting. Unless it is always, the last "
-                                   "second of writes may be lost if its machine fails.",
-                                   where));
+    warn("durability",
+         fmt::format("Redis at {} does not report its appendfsync setting. Unless it is always, the last "
+                     "second of writes may be lost if its machine fails. Check that the server has appendfsync always.",
+                     where));
   } else if (*sync != "always") {
     warn("durability", fmt::format("Redis at {} has appendfsync {}: the last second of writes may be lost if its "
                                    "machine fails. Set appendfsync always.",

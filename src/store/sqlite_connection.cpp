@@ -165,7 +165,9 @@ Error Connection::error_of(int code) const {
           .error();
     case SQLITE_NOMEM:
       return failure(ErrorCode::kUnavailable, "STORE_OUT_OF_MEMORY",
-                     "There is not enough memory to use the store file " + where + ".", {{"path", file_.native()}})
+                     "There is not enough memory to use the store file " + where +
+                         ". Free up memory, or raise the daemon's memory limit.",
+                     {{"path", file_.native()}})
           .error();
     case SQLITE_IOERR:
       if (for_want_of_room(errno_then)) return io(errno_then);

@@ -262,7 +262,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   }
   const std::string text = render(settings, args, verdict);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
-    return fail(context, kExitUsage, "cannot write to standard output");
+    return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
   }
   return verdict.problems.empty() ? kExitOk : kExitPlan;
 }

@@ -254,7 +254,7 @@ int run_command(const Context& context, const ExecArgs& args) {
                             printable(args.plan_hash), args.plan_hash.size(), kNameBytesMax));
   }
   if (s.pre_deploy && s.post_deploy)
-    return fail(context, kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive");
+    return fail(context, kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; pass only one");
   if (args.lock_timeout.count() > std::numeric_limits<std::int32_t>::max())
     return fail(context, kExitUsage, "--lock-timeout is longer than PostgreSQL allows; pass at most 24d");
   std::unique_ptr<migration::Target> target;

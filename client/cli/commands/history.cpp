@@ -162,7 +162,8 @@ int accept(const Context& context, const HistoryArgs& args) {
                before->substr(0, 12));
     return kExitOk;
   }
-  return fail(context, kExitPlan, "the directory " + s.dir + " has no migration " + args.step);
+  return fail(context, kExitPlan,
+              "the directory " + s.dir + " has no migration " + args.step + "; check the ID and --dir");
 }
 
 int repair(const Context& context, const HistoryArgs& args) {

@@ -123,7 +123,8 @@ int change_gate(const Context& context, const PresenceArgs& args) {
 }
 
 int declare_compatible(const Context& context, const PresenceArgs& args) {
-  if (args.always && args.end) return fail(context, kExitUsage, "--always and --end are mutually exclusive");
+  if (args.always && args.end)
+    return fail(context, kExitUsage, "--always and --end are mutually exclusive; pass only one");
   if (const auto valid = check_name("release", args.who); !valid) return fail(context, valid.error());
   v1::SetGateRequest request;
   request.set_compatible(args.who);

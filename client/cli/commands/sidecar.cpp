@@ -69,7 +69,9 @@ class Sidecar {
       const auto folder = std::filesystem::path(args_.probe_file).parent_path();
       if (::access(folder.empty() ? "." : folder.c_str(), W_OK) != 0 ||
           (::unlink(args_.probe_file.c_str()) != 0 && errno != ENOENT)) {
-        return fail(context_, kExitUsage, "--probe-file " + legible(args_.probe_file) + " cannot be written");
+        return fail(context_, kExitUsage,
+                    "--probe-file " + legible(args_.probe_file) +
+                        " cannot be written; check that its directory exists and is writable");
       }
     }
     if (args_.probe_port != 0) {

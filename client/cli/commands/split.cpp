@@ -201,7 +201,7 @@ int run_command(const Context& context, const SplitArgs& args) {
                 "no migration file given; for example: syzygy split migrations/0007_drop_email.sql");
   }
   if (args.check && args.diff) {
-    return fail(context, kExitUsage, "--check and --diff cannot be used together");
+    return fail(context, kExitUsage, "--check and --diff cannot be used together; pass only one");
   }
   const fs::path file(args.file);
   std::error_code error;
@@ -257,7 +257,7 @@ int run_command(const Context& context, const SplitArgs& args) {
       std::string text = unified_diff((listing->path / laid.name).string(), laid.was, laid.bytes, laid.replaces);
       if (terminal) text = shown_lines(text);
       if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
-        return fail(context, kExitUsage, "cannot write to standard output");
+        return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
       }
     }
     return kExitOk;

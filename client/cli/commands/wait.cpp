@@ -246,7 +246,9 @@ class StepsWait {
   int give_up() const {
     context_.reporter.now("");
     std::string text = "timed out after " + duration_text(context_.settings.timeout) + " (--timeout)";
-    if (unreachable_) return fail(context_, kExitDaemon, text + "; the daemon is not responding");
+    if (unreachable_)
+      return fail(context_, kExitDaemon,
+                  text + "; the daemon is not responding. Check that syzygyd is running, or run syzygy doctor");
     const v1::Round* round = seen_ ? bringing(*seen_, lack_) : nullptr;
     if (round != nullptr) {
       const int code = round->state() == v1::ROUND_STATE_FAILED ? static_cast<int>(kExitFailed)
@@ -262,7 +264,9 @@ class StepsWait {
                       "is older than this client. Pass --database to check the database directly");
     }
     if (nobody_came_ || lack_.steps.empty())
-      return fail(context_, kExitNoQuorum, text + ": no syzygy migrate has run for " + context_.settings.target);
+      return fail(context_, kExitNoQuorum,
+                  text + ": no syzygy migrate has run for " + context_.settings.target +
+                      ". Check --target, or run this release's syzygy migrate");
     return fail(context_, kExitNoQuorum,
                 text + ": " + steps_text(lack_.steps) + (lack_.steps.size() == 1 ? " is" : " are") +
                     " pending; no migration is running" +
@@ -310,7 +314,8 @@ Result<std::string> text_of(const std::string& file) {
   std::ifstream in;
   if (file != "-") in.open(file, std::ios::binary);
   if (file != "-" ? !in || !take(in) : !take(std::cin)) {
-    return failure(ErrorCode::kInvalidArgument, "STEPS_FILE", "--steps-file " + legible(file) + " cannot be read");
+    return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",
+                   "--steps-file " + legible(file) + " cannot be read; check the path and its permissions");
   }
   if (text.size() > kStepsBytesMax) {
     return failure(ErrorCode::kInvalidArgument, "STEPS_FILE",

@@ -53,7 +53,7 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
   const toml::node* node = file.get("stages");
   if (node == nullptr) return {};
   const toml::table* stages = node->as_table();
-  if (stages == nullptr) return "[stages] in syzygy.toml is not a table";
+  if (stages == nullptr) return "[stages] in syzygy.toml is not a table; write it as a section of key = value lines";
   const auto wrong = [](const std::string& key) {
     return "[stages] " + key + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"";
   };
@@ -65,7 +65,8 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
       rules.new_constraint = *stage;
     } else if (key == "override" || key == "fallback") {
       const toml::table* table = value.as_table();
-      if (table == nullptr) return "[stages." + key + "] in syzygy.toml is not a table";
+      if (table == nullptr)
+        return "[stages." + key + "] in syzygy.toml is not a table; write it as a section of key = value lines";
       for (const auto& [id, text] : *table) {
         if (id.str() == "stages_after") {
           return "stages_after is under [stages." + key + "] in syzygy.toml; move it to the first line";
@@ -116,7 +117,8 @@ std::string read_severities(const toml::table& file, std::vector<std::pair<std::
   const toml::node* node = file["lint"]["severity"].node();
   if (node == nullptr) return {};
   const toml::table* table = node->as_table();
-  if (table == nullptr) return "[lint.severity] in syzygy.toml is not a table";
+  if (table == nullptr)
+    return "[lint.severity] in syzygy.toml is not a table; write it as a section of rule = level lines";
   for (const auto& [rule, level] : *table) {
     const auto* text = level.as_string();
     if (text == nullptr) return "[lint.severity] " + std::string(rule.str()) + " in syzygy.toml must be a string";
@@ -171,7 +173,7 @@ Configuration read_configuration(const std::string& path, bool must_exist) {
   Configuration file;
   std::error_code ignored;
   if (!std::filesystem::exists(path, ignored)) {
-    if (must_exist) file.wrong = "the configuration file " + path + " does not exist";
+    if (must_exist) file.wrong = "the configuration file " + path + " does not exist; check the path";
     return file;
   }
   constexpr std::size_t kBytesMax = 1 << 20;

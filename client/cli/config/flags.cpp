@@ -68,7 +68,8 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
       [&value, flag](const std::string& text) {
         const auto parsed = syzygy::parse_duration(text, kFlagDurations);
         if (!parsed && parsed.error() == DurationError::kTooLong) {
-          throw CLI::ValidationError(flag, printable(text) + " is longer than the maximum of 30 days");
+          throw CLI::ValidationError(
+              flag, printable(text) + " is longer than the maximum of 30 days; use a shorter duration");
         }
         if (!parsed)
           throw CLI::ValidationError(

@@ -257,7 +257,8 @@ int run_command(const Context& context, const LintArgs& args) {
     end_on_signal(false);
     std::ofstream file(args.write_baseline, std::ios::trunc);
     if (!(file << baseline_of(report)).flush()) {
-      return refuse(context, "cannot write baseline " + args.write_baseline);
+      return refuse(context, "cannot write baseline " + args.write_baseline +
+                                 "; check that its directory exists and is writable");
     }
     context.reporter.say("wrote " + std::to_string(view.counts.errors + view.counts.warnings + view.counts.known) +
                          " findings to " + args.write_baseline + "; pass --baseline " + args.write_baseline +
@@ -275,7 +276,7 @@ int run_command(const Context& context, const LintArgs& args) {
     written = written && std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size();
   });
   if (!written || std::fflush(stdout) != 0) {
-    return refuse(context, "cannot write the findings to standard output");
+    return refuse(context, "cannot write the findings to standard output; check the pipe or the free disk space");
   }
   const bool bad = view.counts.errors > 0 || (args.warnings_as_errors && view.counts.warnings > 0);
   return bad ? kExitFindings : kExitOk;

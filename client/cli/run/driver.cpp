@@ -468,7 +468,9 @@ int finish(const Ended& ended, ProgressReporter& reporter, const Settings& setti
   std::ofstream file(settings.result_file, std::ios::trunc);
   file << boost::json::serialize(result) << "\n";
   file.flush();
-  if (!file) reporter.warn("could not write the result to " + settings.result_file);
+  if (!file)
+    reporter.warn("could not write the result to " + settings.result_file +
+                  "; check that its directory exists and is writable");
   return ended.exit_code;
 }
 

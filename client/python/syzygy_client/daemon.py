@@ -113,14 +113,14 @@ class Daemon:
         elif now - self._warned_at < WARN_EVERY_SECONDS:
             return
         self._warned_at = now
-        since = f" since {now - self._silent_since:.0f} s" if now > self._silent_since else ""
+        since = f" after {now - self._silent_since:.0f} s" if now > self._silent_since else ""
         log.warning("no Syzygy daemon answers%s; retrying. %s", since, trouble)
 
     def _note_answer(self) -> None:
         self.answered = True
         silent_since, self._silent_since = self._silent_since, None
         if silent_since is not None:
-            log.warning("the Syzygy daemon answers again, after %.0f s", self.clock() - silent_since)
+            log.warning("reconnected to the Syzygy daemon after %.0f s", self.clock() - silent_since)
 
     def close(self) -> None:
         """Ends the kept connection; the next request makes another."""

@@ -101,7 +101,7 @@ class SyzygyQuorum(QuorumBase):
         """
         entry = self._recall(namespace)
         if entry is None:
-            raise SyzygyError(f"poll({namespace!r}) was called before join() in this process")
+            raise SyzygyError(f"poll({namespace!r}) was called before join() in this process; call join() first")
         if entry.answer.state not in (OPEN, SEVERED):
             answer = self._client.ask(entry.barrier, entry.answer.generation, entry.incarnation)
             if answer is None:

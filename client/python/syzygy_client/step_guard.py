@@ -200,7 +200,7 @@ class StepGuard:
         with self._ours():
             why_not = self._db.why_no_step_lock()
             if why_not:
-                self._warn(f"{self._step.id} ends its transaction, and continues unfenced: {why_not}")
+                self._warn(f"{self._step.id} ends its transaction, and continues unfenced: {why_not}; use a direct connection")
             else:
                 self._target.take_step_lock(STEP_LOCK_SECONDS)
                 self._locked = True

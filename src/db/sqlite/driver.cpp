@@ -108,7 +108,7 @@ class SqliteDriver final : public Driver {
     }
     if (kind == std::filesystem::file_type::directory) {
       return failure(ErrorCode::kUnavailable, "DATABASE_UNREACHABLE",
-                     describe() + " is a directory, not a database file.");
+                     describe() + " is a directory, not a database file. Put the path of the file in --database.");
     }
     if (auto opened = open(writes() ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY); !opened) {
       return failure(ErrorCode::kPermissionDenied, "DATABASE_REFUSED",

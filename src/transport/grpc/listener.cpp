@@ -65,8 +65,11 @@ class AsioListener final : public Listener {
       tcp::resolver resolver(io_);
       const auto found = resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
       if (error || found.empty()) {
-        return failed("LISTEN_FAILED", fmt::format("Cannot listen on {}: the host name cannot be resolved ({}).", where,
-                                                   error.message()));
+        return failed(
+            "LISTEN_FAILED",
+            fmt::format(
+                "Cannot listen on {}: the host name cannot be resolved ({}). Check the name, or use an IP address.",
+                where, error.message()));
       }
       endpoint = found.begin()->endpoint();
     }
@@ -85,7 +88,10 @@ class AsioListener final : public Listener {
                                                   "process, or choose another address (port 0 picks a free port).",
                                                   where));
     }
-    if (error) return failed("LISTEN_FAILED", fmt::format("Cannot listen on {}: {}.", where, error.message()));
+    if (error)
+      return failed("LISTEN_FAILED", fmt::format("Cannot listen on {}: {}. Check that the address belongs to this host "
+                                                 "and that this user may bind the port.",
+                                                 where, error.message()));
     (void)fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
     port_ = acceptor_.local_endpoint(error).port();
     return {};

@@ -179,7 +179,9 @@ class Server final : public GrpcServer {
         certificate_ ? certificate_->credentials(!options_.tls->client_ca.empty()) : fixed_credentials(options_.tls));
     server_ = builder.BuildAndStart();
     if (!server_) {
-      return failure(ErrorCode::kUnavailable, "LISTEN_FAILED", "gRPC could not start its server.",
+      return failure(ErrorCode::kUnavailable, "LISTEN_FAILED",
+                     "gRPC could not start its server. Check the daemon's log for the cause; if it shows none, report "
+                     "this as a bug.",
                      {{"address", options_.address}});
     }
     follow_health();

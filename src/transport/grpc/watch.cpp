@@ -189,7 +189,11 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* watch_target(Context& context, grpc:
   v1::WatchTargetRequest asked;
   grpc::ByteBuffer bytes(request);
   if (!grpc::SerializationTraits<v1::WatchTargetRequest>::Deserialize(&bytes, &asked).ok()) {
-    stream->end({ErrorCode::kInvalidArgument, "REQUEST_MALFORMED", "The request is not a WatchTargetRequest.", {}, {}});
+    stream->end({ErrorCode::kInvalidArgument,
+                 "REQUEST_MALFORMED",
+                 "The request is not a WatchTargetRequest. Generate the client from this daemon's .proto files.",
+                 {},
+                 {}});
     return stream.get();
   }
   const std::weak_ptr weak = stream;  // the stream owns the subscription that owns the sink

@@ -651,7 +651,7 @@ void Connection::on_deadline(TimePoint now) {
     case Phase::kBody:
       refuse(
           plain_problem(408, "REQUEST_TIMEOUT",
-                        fmt::format("The request was not received completely within {} ms.",
+                        fmt::format("The request was not received completely within {} ms. Send it again.",
                                     (phase_ == Phase::kHead ? options.header_timeout : options.body_timeout).count())),
           true);
       return;

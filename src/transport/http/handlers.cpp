@@ -128,7 +128,8 @@ struct Handlers::Impl {
     if (auto ok = wire::from_json(request.body, &message); !ok) return std::unexpected(ok.error());
     // Check here, for a clearer error than the serialiser's.
     if (!is_utf8(request.match.name)) {
-      return std::unexpected(invalid("NAME_INVALID", "The name in the path is not UTF-8.", "path"));
+      return std::unexpected(
+          invalid("NAME_INVALID", "The name in the path is not UTF-8. Percent-encode the name's UTF-8 bytes.", "path"));
     }
     name(message, request.match.name);
     if (auto ok = add_request_id(request.idempotency_key, message); !ok) return std::unexpected(ok.error());

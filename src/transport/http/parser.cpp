@@ -136,8 +136,9 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
                         fmt::format("The request header exceeds the limit of {} bytes. Send fewer or shorter fields.",
                                     kHeaderBytesMax));
     } else if (failure == Problem::body_limit) {
-      problem_ = plain_problem(413, "BODY_TOO_LARGE",
-                               fmt::format("The request body exceeds the limit of {} bytes.", body_max_));
+      problem_ = plain_problem(
+          413, "BODY_TOO_LARGE",
+          fmt::format("The request body exceeds the limit of {} bytes. Send a smaller request.", body_max_));
     } else {
       problem_ = plain_problem(400, "REQUEST_MALFORMED",
                                fmt::format("This is not well-formed HTTP/1.1: {}.", failure.message()));

@@ -47,10 +47,11 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
   const std::string port = std::to_string(address.port);
   const int failed = getaddrinfo(address.host.empty() ? nullptr : address.host.c_str(), port.c_str(), &hints, &found);
   if (failed != 0) {
-    return failure(ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
-                   fmt::format("Cannot listen on {}: the host name cannot be resolved ({}).", printable(text, 200),
-                               gai_strerror(failed)),
-                   {{"address", printable(text, 200)}});
+    return failure(
+        ErrorCode::kInvalidArgument, "ADDRESS_INVALID",
+        fmt::format("Cannot listen on {}: the host name cannot be resolved ({}). Check the name, or use an IP address.",
+                    printable(text, 200), gai_strerror(failed)),
+        {{"address", printable(text, 200)}});
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
   int error = 0;

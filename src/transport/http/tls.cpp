@@ -92,7 +92,8 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const Tls& tls) {
   std::shared_ptr<TlsContext> made(new TlsContext);
   made->impl_->context.reset(SSL_CTX_new(TLS_server_method()));
   SSL_CTX* context = made->impl_->context.get();
-  if (context == nullptr) return invalid("OpenSSL could not be set up.");
+  if (context == nullptr)
+    return invalid("OpenSSL could not be initialised. Check its configuration file (OPENSSL_CONF).");
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
   SSL_CTX_set_mode(context,
@@ -103,12 +104,16 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const Tls& tls) {
   const BioPtr chain(BIO_new_mem_buf(certificate_chain.data(), static_cast<int>(certificate_chain.size())));
   const CertificatePtr leaf(PEM_read_bio_X509_AUX(chain.get(), nullptr, no_passphrase, nullptr));
   if (!leaf || SSL_CTX_use_certificate(context, leaf.get()) != 1) {
-    return invalid("The certificate file holds no usable certificate in PEM form (-----BEGIN CERTIFICATE-----).");
+    return invalid(
+        "The certificate file holds no usable certificate in PEM form (-----BEGIN CERTIFICATE-----). Check "
+        "--tls-cert.");
   }
   while (X509* next = PEM_read_bio_X509(chain.get(), nullptr, no_passphrase, nullptr)) {
     if (SSL_CTX_add0_chain_cert(context, next) != 1) {
       X509_free(next);
-      return invalid("The certificate file holds a chain that OpenSSL refuses.");
+      return invalid(
+          "The certificate file holds a chain that OpenSSL refuses. Check the intermediate certificates in "
+          "--tls-cert.");
     }
   }
   ERR_clear_error();  // the end of the file is an error to OpenSSL
@@ -121,7 +126,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const Tls& tls) {
         "files are a pair.");
   }
   if (!client_ca.empty() && !trust_clients_of(context, client_ca)) {
-    return invalid("The client CA file contains no certificate in PEM form.");
+    return invalid("The client CA file contains no certificate in PEM form. Check --tls-client-ca.");
   }
   return made;
 }

@@ -39,15 +39,20 @@ Result<void> check(const Tls& tls) {
   const Bio key_text = bio_over(tls.private_key);
   const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
       PEM_read_bio_PrivateKey(key_text.get(), nullptr, no_password, nullptr), &EVP_PKEY_free);
-  if (!key) return invalid("The TLS key is not an unencrypted private key in PEM.");
+  if (!key)
+    return invalid(
+        "The TLS key is not an unencrypted private key in PEM. Check --tls-key; openssl pkey -in FILE decrypts a key.");
   if (X509_check_private_key(certificate.get(), key.get()) != 1) {
-    return invalid("The TLS key does not match the TLS certificate (the first one in its file).");
+    return invalid(
+        "The TLS key does not match the TLS certificate (the first one in its file). Set --tls-key to that "
+        "certificate's key.");
   }
   if (tls.client_ca.empty()) return {};
   const Bio ca_text = bio_over(tls.client_ca);
   const std::unique_ptr<X509, decltype(&X509_free)> ca(PEM_read_bio_X509(ca_text.get(), nullptr, no_password, nullptr),
                                                        &X509_free);
-  if (!ca) return invalid("The client CA (--tls-client-ca) is not a certificate in PEM.");
+  if (!ca)
+    return invalid("The client CA (--tls-client-ca) is not a certificate in PEM. Specify the CA's certificate file.");
   return {};
 }
 

@@ -404,7 +404,7 @@ class LintTest(unittest.TestCase):
         self.assertEqual(self.lint(project, "--since", "nowhere").returncode, 2)
         apart = subprocess.check_output([*git, "commit-tree", "-m", "apart", "HEAD^{tree}"], text=True).strip()
         said = self.lint(project, "--since", apart, "--include-apps", "shpo").stderr
-        self.assertRegex(said, "shpo: no app has that label\n.*a shallow clone needs")
+        self.assertRegex(said, "shpo: no app has that label.*\n.*a shallow clone needs")
         subprocess.run(
             [sys.executable, "-B", "manage.py", "migrate", "shop", "0002"],
             cwd=project,

@@ -23,7 +23,9 @@ def run(program: str, words: List[str], directory: str, codes: Container[int] = 
             raise Failed(
                 f"the program {program} was not found; install the wheel syzygy-cli, or set its path with --syzygy or SYZYGY"
             ) from None
-        raise Failed(f"the program {program} could not be started: {error.strerror}") from None
+        raise Failed(f"the program {program} could not be started: {error.strerror}; check --syzygy or SYZYGY") from None
     if done.returncode not in codes or not done.stdout:
-        raise Failed(done.stderr.strip() or f"{program} ended with {done.returncode}")
+        raise Failed(
+            done.stderr.strip() or f"{program} exited with code {done.returncode} and no error message; report a bug if this repeats"
+        )
     return done.stdout

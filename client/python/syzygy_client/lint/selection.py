@@ -21,7 +21,7 @@ def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str
     nodes, labels = loader.graph.nodes, options["labels"]
     include, exclude = options.get("include_apps"), options.get("exclude_apps") or []
     for label in sorted(set(include or ()) - set(apps.app_configs)):
-        warn(f"--include-apps {label}: no app has that label")
+        warn(f"--include-apps {label}: no app has that label; check it against INSTALLED_APPS")
     wanted = (
         _labelled(loader, labels)
         if labels

@@ -49,7 +49,7 @@ def split(changes: Changes, state: ProjectState, connection: Any, name: str = ""
         if stage and inferred.kind not in (Kind[stage.name], Kind.EITHER) and not migration.initial:
             migration.stage = stage  # it changes a model that an earlier one of these migrations creates
     if state.models != final.models:
-        raise CannotSplit("the operations give another result when the post-deploy ones run last")
+        raise CannotSplit("running the post-deploy operations last would produce different models")
     return {app: [migration for migration, _ in result if migration.app_label == app] for app in changes}
 
 
@@ -63,7 +63,7 @@ def _in_order(changes: Changes) -> List[Any]:
     while waiting:
         ready = [key for key, migration in waiting.items() if not any(tuple(one) in waiting for one in migration.dependencies)]
         if not ready:
-            raise CannotSplit("the new migrations depend on each other in a circle")
+            raise CannotSplit("the new migrations would have a circular dependency")
         ordered += [waiting.pop(key) for key in ready]
     return ordered
 

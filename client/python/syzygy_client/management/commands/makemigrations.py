@@ -57,7 +57,10 @@ class Command(base.Command, SplitsMigrations):
             )
             report = Project(options).lint(set(written))
         except (Invalid, Failed) as error:
-            raise CommandError(f"the migrations were written, but could not be linted: {error}", returncode=2) from None
+            raise CommandError(
+                f"the migrations were written, but could not be linted: {error}\nhint: fix the error, then run manage.py syzygylint.",
+                returncode=2,
+            ) from None
         if self.verbosity >= 1:
             self.stdout.write(render(report, "text", set()), ending="")
         bad = {key for key in written if any(one.severity == "error" and one.migration == ".".join(key) for one in report.shown())}

@@ -123,7 +123,9 @@ class Command(_Base):
                 f'--vote, --hold and --wait need a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
             )
         if (quorum > 1 or about) and (options.get("wait") or options.get("ignore_gate")):
-            raise ConfigurationError("--wait and --ignore-gate cannot be combined with --quorum, --vote or --hold")
+            raise ConfigurationError(
+                "--wait and --ignore-gate cannot be combined with --quorum, --vote or --hold; remove one of the conflicting options"
+            )
         # Django's test runner makes its databases by this command, too; and a test that has a backend for its quorum keeps it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
@@ -183,7 +185,10 @@ class _Migrate:
             if plan and not self.pre_deploy and stage_config.enabled():
                 return plan.with_stages(step_stages(self.connection, planned.plan), self.unknown)
             return plan
-        raise SyzygyError(f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}")
+        raise SyzygyError(
+            f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}. "
+            "Upgrade syzygy-client, or use an earlier Django release."
+        )
 
     def manifest(self) -> Optional[Message]:
         """After :meth:`plan`. A revert has none: it names the release to return to, but runs from the files of a later one."""
