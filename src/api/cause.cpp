@@ -270,7 +270,10 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
       break;
     case State::kSuperseded:
       out.since = r.ended_at;
-      out.text = "Superseded: its parties continued with a different plan or quorum.";
+      out.text = r.prefix > 0 && r.prefix <= r.plan.steps.size()
+                     ? "Superseded: only the migrations up to " +
+                           step_called(record, r, r.plan.steps[r.prefix - 1].id) + " can be applied now."
+                     : "Superseded: its parties continued with a different plan or quorum.";
       break;
   }
   if (out.here.empty() && r.state != State::kExpired) {

@@ -53,9 +53,7 @@ class Gathering {
       out_.text = "The quorum is complete; waiting for another round of this target, which is " +
                   std::string(round::to_string(holder->state)) + ".";
     } else if (ready > 0 && std::ranges::none_of(r_.members, round::is_present)) {
-      out_.attention = Attention::kNeedsSomebody;
-      out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
-                  ", but no process is waiting. Run the same migrate command again in any region.";
+      ready_without_process(ready);
     } else if (ready > 0 && round::first_applier(record_, r_, record_.now) == nullptr) {
       out_.attention = Attention::kNeedsSomebody;
       out_.text = "The quorum is complete, but no party can apply. Run one of the pipelines without --voter-only.";
@@ -66,6 +64,16 @@ class Gathering {
     } else {
       out_.text = "The quorum is complete.";
     }
+  }
+
+  void ready_without_process(std::size_t ready) {
+    // A released client cannot apply a prefix, so what holds the later steps must be shown too.
+    const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
+    if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
+    out_.attention = Attention::kNeedsSomebody;
+    out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
+                ", but no process is waiting. Run the same migrate command again in any region." +
+                (out_.text.empty() ? "" : " " + out_.text);
   }
 
   void gated(const round::GateView& gate) {
