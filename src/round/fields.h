@@ -424,6 +424,14 @@ struct Decoder {
   Reader in;
   std::uint64_t version = 0;
 
+  // Bounded, so that sums of stored times cannot overflow.
+  std::int64_t milliseconds() {
+    constexpr std::int64_t kMax = 1'000'000'000'000'000'000;
+    const std::int64_t value = in.signed_number();
+    if (value < -kMax || value > kMax) in.fail();
+    return value;
+  }
+
   template <class T, class Wide>
   T narrow(Wide wide) {
     if (std::in_range<T>(wide)) return static_cast<T>(wide);
@@ -453,9 +461,9 @@ struct Decoder {
     } else if constexpr (std::is_integral_v<T>) {
       v = narrow<T>(in.number());
     } else if constexpr (std::is_same_v<T, Instant>) {
-      v.ms = in.signed_number();
+      v.ms = milliseconds();
     } else if constexpr (std::is_same_v<T, Duration>) {
-      v = Duration{in.signed_number()};
+      v = Duration{milliseconds()};
     } else if constexpr (kIs<T, Id>) {
       v.value = in.string();
     } else if constexpr (kIs<T, Number>) {
