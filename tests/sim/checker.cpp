@@ -112,7 +112,14 @@ void Checker::committed(const Change& change, const std::string& by, const Truth
       if (!event.text.empty()) line += ": " + event.text;
       world_.tell(line);
     }
-    check_event(event, before, record_);
+    // Within one batch a round can be opened and aborted, and then retire because the database was recreated.
+    const auto retires = [&](const round::Event& other) {
+      return other.kind == round::EventKind::kRoundRetired && other.round == event.round &&
+             other.to == round::State::kDissolved;
+    };
+    if (event.kind != round::EventKind::kRoundOpened || std::ranges::none_of(events, retires)) {
+      check_event(event, before, record_);
+    }
     check_over(event, before, record_);
     events_.emplace(event.revision, event);
     round::fold(view_, event);
