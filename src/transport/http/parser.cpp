@@ -40,7 +40,7 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
         eager(true);
         return Progress::kHead;
       }
-    } else if (bytes.empty()) {
+    } else if (bytes.empty() || is_incomplete_empty_body(bytes)) {
       return Progress::kMore;
     } else {
       used = put(boost::asio::const_buffer(bytes.data(), bytes.size()), error);
@@ -60,6 +60,11 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   Problem problem_;
 
  private:
+  // Beast 1.74 fails an assertion if it sees the last chunk of an empty body twice with fewer than five bytes.
+  [[nodiscard]] bool is_incomplete_empty_body(std::string_view bytes) const {
+    return chunked() && body_.empty() && bytes.starts_with("0\r\n") && bytes.size() < 5;
+  }
+
   void on_request_impl(beast::http::verb /*method*/, beast::string_view method, beast::string_view target, int version,
                        beast::error_code& /*error*/) override {
     head_.method = std::string(method);
