@@ -8,7 +8,7 @@
 #include "api/lock_wait.h"
 #include "base/name.h"
 #include "round/gate.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/view.h"
 
 namespace syzygy::api {
@@ -156,7 +156,7 @@ Cause succeeded(const round::Record& record, const round::Round& r) {
 Cause expired(const round::Record& record, const round::Round& r) {
   Cause out;
   out.since = r.ended_at;
-  const bool past = record.past && &r == &*record.past;  // then the standings encode this (round/past.cpp)
+  const bool past = record.past && &r == &*record.past;  // then the standings encode this (round/last_outcome.cpp)
   std::set<PartyName> waited, came, absent;
   for (const round::Member& member : r.members) {
     const bool stayed = past ? member.standing == round::Standing::kLive : round::waited_until_deadline(r, member);

@@ -45,7 +45,7 @@ struct Cause {
 };
 
 // The round to show first: the one that holds the target, else the gathering round with the most parties, else the last
-// that ended (round/past.h). nullptr if there has been none.
+// that ended (round/last_outcome.h). nullptr if there has been none.
 const round::Round* foremost(const round::Record& record);
 
 Cause cause_of(const round::Record& record, const round::Round& r);

@@ -5,7 +5,7 @@
 
 #include "base/name.h"
 #include "base/shell.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 
 namespace syzygy::api {
 

@@ -7,7 +7,7 @@
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/gate.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"

@@ -32,7 +32,7 @@ ApplyResult GuardedTarget::apply_by_kind(const Context& context) {
     for (std::size_t i = 0; i < step.statements.size(); ++i) {
       if (!is_setting(step, i)) {
         work.push_back(i);
-      } else if (!step.meanings[i].actions.back().setting.ends_with("_timeout")) {
+      } else if (!step.analyses[i].actions.back().setting.ends_with("_timeout")) {
         only_timeouts = false;
       }
     }

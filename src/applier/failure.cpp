@@ -115,8 +115,8 @@ ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& 
     failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + describe() +
                       " rejected this statement of step " + step.step.id.value + ": " +
                       one_shown_line(failed.statement);
-    if (*refused.statement < step.meanings.size()) {
-      advice = db_->advice(error, step.meanings[*refused.statement], step.step.atomic);
+    if (*refused.statement < step.analyses.size()) {
+      advice = db_->advice(error, step.analyses[*refused.statement], step.step.atomic);
     }
     if (std::string how = how_to_make_history_table(error); !how.empty()) advice = std::move(how);
   } else {

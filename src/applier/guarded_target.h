@@ -256,7 +256,7 @@ class GuardedTarget final : public Target {
   std::expected<void, Refused> run_alone(const Context& context, std::size_t index, const RunOptions& waits);
   std::expected<void, Refused> run_together(const Context& context, std::size_t from, std::size_t end, Waiting& waiting,
                                             const RunOptions& waits);
-  Sql<void> without_invalid_indexes(const Context& context, Recovery& recovery, const Meaning& meaning);
+  Sql<void> without_invalid_indexes(const Context& context, Recovery& recovery, const Analysis& analysis);
   ApplyResult record_failed(const Context& context, Guard guard, const Refused& refused, std::size_t finished);
 
   // ---- steps/backfill.cpp

@@ -159,9 +159,9 @@ Sql<void> GuardedTarget::take_locks(Waiting& waiting, const PlannedStep& step, s
 
 // Best effort: by now the holder may be another one, or none.
 std::optional<Blocker> GuardedTarget::holder(const Refused& refused, const PlannedStep& step) {
-  if (refused.statement && *refused.statement >= step.meanings.size()) return std::nullopt;
+  if (refused.statement && *refused.statement >= step.analyses.size()) return std::nullopt;
   if (refused.statement && db_->table_locking() == nullptr) return std::nullopt;
-  auto held = refused.statement ? db_->table_locking()->holder_of(step.meanings[*refused.statement])
+  auto held = refused.statement ? db_->table_locking()->holder_of(step.analyses[*refused.statement])
               : refused.error.kind == SqlError::Kind::kRefused ? db_->step_lock_holder()
                                                                : db_->writer();
   return held ? *held : std::nullopt;

@@ -37,7 +37,7 @@ std::vector<std::string> first_words(std::string_view text, std::size_t count) {
 }
 
 bool any_action(const PlannedStep& step, std::size_t index, bool (*holds)(const Action&)) {
-  return index < step.meanings.size() && std::ranges::any_of(step.meanings[index].actions, holds);
+  return index < step.analyses.size() && std::ranges::any_of(step.analyses[index].actions, holds);
 }
 
 std::string fingerprint(const PlannedStep& step, std::size_t done) {
@@ -63,7 +63,7 @@ bool builds_concurrently(const PlannedStep& step, std::size_t index) {
 }
 
 bool is_one_change(const PlannedStep& step, std::size_t index) {
-  return index < step.meanings.size() &&
+  return index < step.analyses.size() &&
          !any_action(
              step, index,
              [](const Action& action) {
@@ -96,7 +96,7 @@ bool leaves_unnamed_index(const PlannedStep& step, std::size_t index) {
 }
 
 bool is_for_session(const PlannedStep& step, std::size_t index) {
-  return index < step.meanings.size() && !any_action(
+  return index < step.analyses.size() && !any_action(
                                              step, index,
                                              [](const Action& action) {
                                                // set_config() appears in a SELECT, and a read can be repeated.
@@ -106,13 +106,13 @@ bool is_for_session(const PlannedStep& step, std::size_t index) {
 }
 
 bool is_setting(const PlannedStep& step, std::size_t index) {
-  return index < step.meanings.size() &&
-         syzygy::is_setting(Dialect::kPostgres, step.statements[index].text, step.meanings[index]);
+  return index < step.analyses.size() &&
+         syzygy::is_setting(Dialect::kPostgres, step.statements[index].text, step.analyses[index]);
 }
 
 std::string reached_statements(const PlannedStep& step, std::size_t done) {
   for (std::size_t i = 0; i < done; ++i) {
-    const bool lost = i >= step.meanings.size() || any_action(step, i, [](const Action& action) {
+    const bool lost = i >= step.analyses.size() || any_action(step, i, [](const Action& action) {
                         return action.temporary || action.kind == ActionKind::kUnknown;
                       });
     if (lost) return "";

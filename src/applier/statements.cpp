@@ -12,8 +12,8 @@ namespace syzygy::migration {
 namespace {
 
 std::span<const Action> actions_of(const PlannedStep& step, std::size_t index) {
-  if (index >= step.meanings.size()) return {};
-  return step.meanings[index].actions;
+  if (index >= step.analyses.size()) return {};
+  return step.analyses[index].actions;
 }
 
 bool sets(const PlannedStep& step, std::size_t index, std::initializer_list<std::string_view> names) {
@@ -41,14 +41,14 @@ bool begins_with(const PlannedStep& step, std::size_t index, std::string_view wo
 LockRequest lock_request(const PlannedStep& step, std::size_t from, std::size_t end) {
   LockRequest request;
   std::set<TableLock> taken;
-  for (std::size_t i = from; i < std::min(end, step.meanings.size()); ++i) {
+  for (std::size_t i = from; i < std::min(end, step.analyses.size()); ++i) {
     const bool resets = std::ranges::count(actions_of(step, i), ActionDetail::kResetAll, &Action::detail) > 0;
     if (resets || sets(step, i, {"search_path"})) {
       if (!is_setting(step, i)) break;  // the later names cannot be resolved in advance
       request.settings.push_back(step.statements[i].text);
       taken.clear();
     }
-    std::vector<TableLock> locks = table_locks(step.meanings[i]);
+    std::vector<TableLock> locks = table_locks(step.analyses[i]);
     const bool only = !locks.empty() && has_word(step.statements[i].text, "ONLY");
     for (TableLock& lock : locks) {
       if (begins_with(step, i, "DO")) lock.certain = {};  // its statements may be conditional
@@ -97,7 +97,7 @@ bool sets_syntax(const PlannedStep& step, std::size_t index) {
 }
 
 bool changes_syntax(const PlannedStep& step) {
-  for (std::size_t i = 0; i < step.meanings.size(); ++i) {
+  for (std::size_t i = 0; i < step.analyses.size(); ++i) {
     if (!sets_syntax(step, i)) continue;
     const std::string& value = actions_of(step, i).back().new_name;
     if (value != "UTF8" && value != "on") return true;
@@ -106,8 +106,8 @@ bool changes_syntax(const PlannedStep& step) {
 }
 
 bool changes_session(const PlannedStep& step) {
-  return std::ranges::any_of(step.meanings, [](const Meaning& meaning) {
-    return std::ranges::find(meaning.actions, ActionKind::kSession, &Action::kind) != meaning.actions.end();
+  return std::ranges::any_of(step.analyses, [](const Analysis& analysis) {
+    return std::ranges::find(analysis.actions, ActionKind::kSession, &Action::kind) != analysis.actions.end();
   });
 }
 

@@ -99,7 +99,7 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   // Commands that fix the error, or "". REQUIRES: no transaction, because it may query the database.
   virtual std::string advice(const SqlError& error) = 0;
   // The same for a statement of a migration. `atomic`: it ran in the step's transaction.
-  virtual std::string advice(const SqlError& error, const Meaning& meaning, bool atomic) = 0;
+  virtual std::string advice(const SqlError& error, const Analysis& analysis, bool atomic) = 0;
   virtual std::vector<Finding> diagnose() = 0;
 };
 

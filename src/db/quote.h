@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
 

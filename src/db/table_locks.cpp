@@ -120,9 +120,9 @@ class TableLocks {
 
 }  // namespace
 
-std::vector<TableLock> table_locks(const Meaning& meaning) {
+std::vector<TableLock> table_locks(const Analysis& analysis) {
   TableLocks locks;
-  for (const Action& action : meaning.actions) locks.look(action, true);
+  for (const Action& action : analysis.actions) locks.look(action, true);
   return std::move(locks.found);
 }
 

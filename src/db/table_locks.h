@@ -14,7 +14,7 @@
 
 #include "base/time.h"
 #include "migration/rules/rule.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
 
@@ -55,7 +55,7 @@ struct LockRequest {
 };
 
 // Empty if it takes no blocking lock, or if the tables cannot be determined.
-std::vector<TableLock> table_locks(const Meaning& meaning);
+std::vector<TableLock> table_locks(const Analysis& analysis);
 
 // True if waiting for this lock blocks other sessions' writes, and perhaps their reads.
 inline bool holds_others_up(LockMode mode) { return mode >= LockMode::kShare; }

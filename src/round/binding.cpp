@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "round/history.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 
@@ -99,7 +99,7 @@ void bind(Draft& draft, const Binding& binding, Event said) {
   for (const Round& round : record.rounds) {
     if (!is_final(round.state)) continue;
     draft.note(EventKind::kRoundRetired, &round).to = round.state;
-    keep_past(record, round);
+    keep_last_outcome(record, round);
   }
   if (record.past) {  // keep the party names, but not the other database's outcome
     record.past->state = State::kSuperseded;

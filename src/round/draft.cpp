@@ -1,7 +1,7 @@
 #include "round/draft.h"
 
 #include "round/history.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 

@@ -15,7 +15,7 @@
 #include "base/encoding.h"
 #include "round/command.h"
 #include "round/effect.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/round.h"
 
 namespace syzygy {

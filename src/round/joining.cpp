@@ -7,7 +7,7 @@
 #include "round/election.h"
 #include "round/gate.h"
 #include "round/history.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"

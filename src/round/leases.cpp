@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "round/gate.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 #include "round/support.h"
@@ -55,7 +55,7 @@ void expire_if_empty(Draft& draft, Round& round) {
 
 void retire(Draft& draft, const Round& round) {
   draft.note(EventKind::kRoundRetired, &round).to = round.state;
-  keep_past(draft.record, round);
+  keep_last_outcome(draft.record, round);
 }
 
 // Above the limit, the oldest finished rounds retire early. One that has just ended never does, because its outcome has

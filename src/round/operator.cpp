@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "round/history.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 

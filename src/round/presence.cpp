@@ -4,7 +4,7 @@
 
 #include "round/compatibility.h"
 #include "round/gate.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
 #include "round/view.h"

@@ -386,7 +386,7 @@ struct Record {
   std::map<PartyName, Excuse> excuses;
   std::map<PartyName, Visit> visits;
   std::vector<Round> rounds;                     // live and lingering, in the order of their opening
-  std::optional<Round> past;                     // the most informative retired round, for display (past.h)
+  std::optional<Round> past;                     // the most informative retired round, for display (last_outcome.h)
   std::vector<Member> guests;                    // joiners with nothing pending, kept to settle a RECOVERING round
   std::map<PlanStage, PlanHash> opaque_applied;  // the last opaque plan that succeeded, per stage; does not expire
   std::map<IncarnationId, Answered> answered;

@@ -13,9 +13,9 @@
 #include "migration/source/markers.h"
 #include "migration/source/source.h"
 #include "migration/source/text.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
 #include "migration/stage/transaction.h"
@@ -170,14 +170,14 @@ SYZYGY_FUZZ_TARGET(meaning) {
   Choices choices(input);
   const Dialect dialect = dialect_of(choices.byte());
   const std::string_view text = choices.rest();
-  const Meaning meaning = read_meaning(dialect, text);
+  const Analysis meaning = analyze_statement(dialect, text);
   require(!meaning.actions.empty(), "a statement means something, if only that it is not understood");
   require(meaning.stopped_at <= text.size(), "the grammar stops in the statement", text);
   for (const Action& action : meaning.actions) {
     require(offset_of(dialect, text, action) <= text.size(), "an action stands in its statement", text);
     (void)describe(action.object);
   }
-  require(read_meaning(dialect, text) == meaning, "a statement means the same when it is read again", text);
+  require(analyze_statement(dialect, text) == meaning, "a statement means the same when it is read again", text);
 }
 
 // Two conditions, a line each, as CHECKs.
@@ -188,8 +188,8 @@ SYZYGY_FUZZ_TARGET(conditions) {
   // Not only what condition_text() gives: a text may come from a catalogue of another version.
   (void)implies(std::string(one), std::string(other));
   const auto text_of = [](std::string_view condition) {
-    const Meaning meaning =
-        read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + std::string(condition) + "\n)");
+    const Analysis meaning =
+        analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + std::string(condition) + "\n)");
     return meaning.actions.size() == 1 ? meaning.actions.front().check : std::string();
   };
   const std::string stands = text_of(one);
@@ -261,7 +261,7 @@ SYZYGY_FUZZ_TARGET(directory) {
   if (!plan->steps.empty()) require(check_plan(plan->plan).has_value(), "a plan that was made is one that may be sent");
   for (std::size_t i = 0; i < plan->steps.size(); ++i) {
     require(plan->steps[i].step == plan->plan.steps[i], "a planned step is that of the plan");
-    require(plan->steps[i].statements.size() == plan->steps[i].meanings.size(), "each statement has a meaning");
+    require(plan->steps[i].statements.size() == plan->steps[i].analyses.size(), "each statement has a meaning");
   }
   require(make_plan(*migrations, applied, request)->plan == plan->plan, "the same directory gives the same plan");
 }

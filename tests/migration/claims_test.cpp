@@ -16,8 +16,8 @@
 #include "migration/rules/linter.h"
 #include "migration/rules/rule.h"
 #include "migration/schema/types.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/meaning.h"
 #include "tests/support/postgres.h"
 
 namespace syzygy {

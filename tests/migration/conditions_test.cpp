@@ -5,13 +5,13 @@
 
 #include <string>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 namespace {
 
 std::string condition(const std::string& check) {
-  return read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + check + ")").actions.front().check;
+  return analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CHECK (" + check + ")").actions.front().check;
 }
 
 bool follows(const std::string& stands, const std::string& wanted) {

@@ -28,7 +28,7 @@ std::string stage_of(const Story& story, bool no_transaction = false) {
   migration.up.no_transaction = no_transaction;
   const auto statements = split_statements(Dialect::kPostgres, story.change, "2.sql");
   EXPECT_TRUE(statements) << story.change;
-  const auto meanings = meanings_of(Dialect::kPostgres, *statements, schema);
+  const auto meanings = analyses_of(Dialect::kPostgres, *statements, schema);
   const auto judged = classify(meanings, no_transaction, Stage::kPostDeploy, schema);
   const StageDecision decision = decide_stage(migration, migration.up, *statements, meanings, judged, {});
   return decision.question ? "asks" : decision.stage == Stage::kPreDeploy ? "pre" : "post";

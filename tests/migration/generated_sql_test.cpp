@@ -5,10 +5,10 @@
 #include <string>
 
 #include "migration/rewrite/backfill.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
-#include "migration/sql/meaning.h"
 
 namespace syzygy {
 namespace {
@@ -87,7 +87,7 @@ TEST(GeneratedValidation, IsReadBackAndMeansAValidConstraint) {
   EXPECT_EQ(read_validation(replace_all(text, "COMMIT;", "commit; -- reviewed")), validation);
   EXPECT_EQ(read_validation(replace_all(text, "DROP CONSTRAINT c;", "DROP CONSTRAINT d;")), std::nullopt);
 
-  const Meaning meaning = read_meaning(Dialect::kPostgres, text);
+  const Analysis meaning = analyze_statement(Dialect::kPostgres, text);
   EXPECT_EQ(meaning.in_transaction, InTransaction::kRefused);
   EXPECT_THAT(meaning.actions, testing::ElementsAre(testing::Field(&Action::kind, ActionKind::kAddConstraint),
                                                     testing::Field(&Action::kind, ActionKind::kValidateConstraint)));

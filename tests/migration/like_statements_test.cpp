@@ -39,9 +39,9 @@ TEST(LikeStatements, AMillionRowsAreToldByAFew) {
     EXPECT_EQ(whole, *plain);
     ASSERT_EQ(meanings.size(), whole.size());
     for (std::size_t i = 0; i < whole.size(); ++i) {
-      if (!meanings[i].actions.empty()) EXPECT_EQ(meanings[i], read_meaning(dialect, whole[i].text)) << i;
+      if (!meanings[i].actions.empty()) EXPECT_EQ(meanings[i], analyze_statement(dialect, whole[i].text)) << i;
     }
-    EXPECT_EQ(std::ranges::count_if(meanings, [](const Meaning& one) { return !one.actions.empty(); }), 12);
+    EXPECT_EQ(std::ranges::count_if(meanings, [](const Analysis& one) { return !one.actions.empty(); }), 12);
   }
 }
 
@@ -63,7 +63,8 @@ TEST(LikeStatements, OfOneShapeIsWhatMeansTheSame) {
     const std::string one = shape_of(Dialect::kPostgres, c.one);
     EXPECT_FALSE(one.empty()) << c.one;
     EXPECT_EQ(one == shape_of(Dialect::kPostgres, c.other), c.alike) << c.one << "\n" << c.other;
-    if (c.alike) EXPECT_EQ(read_meaning(Dialect::kPostgres, c.one), read_meaning(Dialect::kPostgres, c.other));
+    if (c.alike)
+      EXPECT_EQ(analyze_statement(Dialect::kPostgres, c.one), analyze_statement(Dialect::kPostgres, c.other));
   }
 }
 

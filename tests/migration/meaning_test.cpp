@@ -1,5 +1,5 @@
 // What statements mean: each line of the tables is a statement and what is said of it. A wrong name or kind shows here.
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 
 #include "migration/schema/search_path.h"
 #include "migration/sql/clauses.h"
-#include "migration/sql/meanings.h"
+#include "migration/sql/script_analysis.h"
 #include "migration/stage/classifier.h"
 #include "tests/migration/temporary_directory.h"
 
@@ -20,7 +20,7 @@ namespace {
 std::string say(Dialect dialect, const char* sql) {
   static constexpr const char* kVerdicts[] = {"pre", "post", "ambiguous", "neutral"};
   std::string said;
-  const std::vector<Meaning> meaning{read_meaning(dialect, sql)};
+  const std::vector<Analysis> meaning{analyze_statement(dialect, sql)};
   Schema schema;
   const ClassifiedStatement judged = classify(meaning, false, Stage::kPostDeploy, schema).front();
   for (std::size_t i = 0; i < judged.actions.size(); ++i) {
@@ -41,7 +41,7 @@ struct Said {
 // What later versions brought and 15 has no way to write is called by its name, and a mistake is not.
 TEST(Meaning, NewerSyntaxIsNamed) {
   const auto note = [](std::string_view sql) {
-    return describe_detail(read_meaning(Dialect::kPostgres, sql).actions.front());
+    return describe_detail(analyze_statement(Dialect::kPostgres, sql).actions.front());
   };
   const std::pair<const char*, const char*> newer[] = {
       {"ALTER TABLE t MERGE PARTITIONS (a, b) INTO c", "MERGE PARTITIONS, which came with PostgreSQL 19"}};
@@ -167,7 +167,7 @@ TEST(SqliteMeaning, NamesWhatItActsOn) {
 
 TEST(Judge, TakesNoNameForAnother) {
   const auto after = [](Dialect dialect, const char* first, const char* second) {
-    std::vector<Meaning> meanings{read_meaning(dialect, first), read_meaning(dialect, second)};
+    std::vector<Analysis> meanings{analyze_statement(dialect, first), analyze_statement(dialect, second)};
     Schema schema;
     qualify(dialect, meanings, schema);
     return classify(meanings, false, Stage::kPostDeploy, schema).back().whole.verdict;
@@ -211,7 +211,7 @@ TEST(SqliteMeaning, IsRightAboutTransactions) {
           &read, nullptr);
       return read;
     };
-    const InTransaction claimed = read_meaning(Dialect::kSqlite, sql).in_transaction;
+    const InTransaction claimed = analyze_statement(Dialect::kSqlite, sql).in_transaction;
     const std::string before = claimed == InTransaction::kIgnored ? value() : "";
     const bool refused = sqlite3_exec(database, sql, nullptr, nullptr, nullptr) != SQLITE_OK;
     EXPECT_EQ(refused, claimed == InTransaction::kRefused) << sql << ": " << sqlite3_errmsg(database);
@@ -226,7 +226,7 @@ TEST(SqliteMeaning, IsRightAboutTransactions) {
 // --- what the rules and the dependencies need ------------------------------------------------------------------------
 
 Action only(std::string_view sql) {
-  const Meaning meaning = read_meaning(Dialect::kPostgres, sql);
+  const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
   EXPECT_EQ(meaning.actions.size(), 1U) << sql;
   return meaning.actions.front();
 }
@@ -268,7 +268,7 @@ TEST(PostgresDetail, WhatANewTableIsMadeOf) {
 TEST(PostgresDetail, NamesOfAllThatItTouches) {
   const auto names = [](std::string_view sql) {
     std::string all;
-    auto found = read_meaning(Dialect::kPostgres, sql).names;
+    auto found = analyze_statement(Dialect::kPostgres, sql).names;
     std::ranges::sort(found, {}, &ObjectName::name);
     for (const auto& name : found) all += (all.empty() ? "" : " ") + name.name;
     return all;
@@ -286,7 +286,7 @@ TEST(PostgresDetail, NamesOfAllThatItTouches) {
 
 TEST(PostgresDetail, WhereAnActionStands) {
   const auto at = [](std::string_view sql, std::size_t n) {
-    const Meaning meaning = read_meaning(Dialect::kPostgres, sql);
+    const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
     const std::size_t offset = offset_of(Dialect::kPostgres, sql, meaning.actions.at(n));
     return std::string(sql.substr(offset, 8));
   };
@@ -298,7 +298,7 @@ TEST(PostgresDetail, WhereAnActionStands) {
   EXPECT_EQ(at("DROP TABLE a, b_second", 1), "b_second");
   EXPECT_EQ(at("DO $$\nBEGIN\n  DELETE FROM t;\n  UPDATE t SET a = 1;\nEND $$", 1), "UPDATE t");
   const std::string_view create = "CREATE TABLE t (a int, b numeric(3,2))";
-  const Meaning meaning = read_meaning(Dialect::kPostgres, create);
+  const Analysis meaning = analyze_statement(Dialect::kPostgres, create);
   EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, meaning.actions[0].parts[1]), 6), "b nume");
   EXPECT_EQ(create.substr(offset_of(Dialect::kPostgres, create, meaning.actions[0].parts[0]), 6), "a int,");
 }
@@ -309,7 +309,7 @@ TEST(PostgresDetail, ClausesBeginWhereTheyStand) {
        {"ALTER TABLE ONLY s.t ADD a numeric(3,2), DROP b, ADD CHECK (f(a, 1) > 0), ALTER c TYPE int",
         "CREATE TABLE t (a int, b numeric(3,2) CHECK (b > 0), UNIQUE (a, b)) PARTITION BY RANGE (a, b)",
         "DROP TABLE a, b.c, d", "DO $$\nBEGIN\n  DELETE FROM t;\n\tDROP TABLE u;\nEND $$"}) {
-    const Meaning meaning = read_meaning(Dialect::kPostgres, sql);
+    const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
     std::vector<Action> actions = meaning.actions;
     actions.insert(actions.end(), meaning.actions.front().parts.begin(), meaning.actions.front().parts.end());
     ASSERT_GT(actions.size(), 1U) << sql;
@@ -331,7 +331,7 @@ TEST(PostgresDetail, BodiesWithinBodiesEnd) {
     sql = "DO " + tag + " BEGIN EXECUTE " + (depth % 2 == 0 ? "$q" : "$r") + std::to_string(depth) + "$" + sql +
           (depth % 2 == 0 ? "$q" : "$r") + std::to_string(depth) + "$; END " + tag;
   }
-  const Meaning meaning = read_meaning(Dialect::kPostgres, sql);
+  const Analysis meaning = analyze_statement(Dialect::kPostgres, sql);
   EXPECT_EQ(meaning.actions.back().kind, ActionKind::kOpaque);
 }
 
@@ -348,12 +348,12 @@ TEST(PostgresDetail, TogetherTheyMeanWhatEachMeans) {
   };
   for (const auto& script : scripts) {
     std::vector<Statement> statements;
-    std::vector<Meaning> each;
+    std::vector<Analysis> each;
     for (const std::string& text : script) {
       statements.push_back({.text = text, .offset = 0, .place = {}, .comments = {}});
-      each.push_back(read_meaning(Dialect::kPostgres, text));
+      each.push_back(analyze_statement(Dialect::kPostgres, text));
     }
-    EXPECT_EQ(read_meanings(Dialect::kPostgres, statements), each) << script.front();
+    EXPECT_EQ(analyze_statements(Dialect::kPostgres, statements), each) << script.front();
   }
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 namespace {
@@ -97,7 +97,7 @@ TEST(NewerSyntax, IsReadAsWhatItDoes) {
       {"CREATE DOMAIN de AS int CONSTRAINT nn NOT NULL", A::kCreate},
   };
   for (const auto& [statement, kind] : statements) {
-    const Meaning meaning = read_meaning(Dialect::kPostgres, statement);
+    const Analysis meaning = analyze_statement(Dialect::kPostgres, statement);
     ASSERT_FALSE(meaning.actions.empty()) << statement;
     EXPECT_EQ(static_cast<int>(meaning.actions.front().kind), static_cast<int>(kind))
         << statement << ": " << describe_detail(meaning.actions.front());
@@ -106,15 +106,15 @@ TEST(NewerSyntax, IsReadAsWhatItDoes) {
 
 TEST(NewerSyntax, KeepsWhatMatters) {
   const Action present =
-      read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD CONSTRAINT p NOT NULL a NOT VALID").actions.front();
+      analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD CONSTRAINT p NOT NULL a NOT VALID").actions.front();
   EXPECT_TRUE(present.not_valid);
   EXPECT_EQ(present.only_not_null, "a");
   const Action computed =
-      read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD c int GENERATED ALWAYS AS (a * 2)").actions.front();
+      analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD c int GENERATED ALWAYS AS (a * 2)").actions.front();
   EXPECT_TRUE(computed.fills_itself);
   EXPECT_FALSE(computed.generated);  // nothing is stored: the table is not written anew
-  const Meaning two =
-      read_meaning(Dialect::kPostgres, "ALTER TABLE t ALTER a SET DEFAULT 1, ALTER g SET EXPRESSION AS (f(a, 2) * 3)");
+  const Analysis two = analyze_statement(
+      Dialect::kPostgres, "ALTER TABLE t ALTER a SET DEFAULT 1, ALTER g SET EXPRESSION AS (f(a, 2) * 3)");
   ASSERT_EQ(two.actions.size(), 2U);
   EXPECT_EQ(two.actions[0].detail, ActionDetail::kNone);
   EXPECT_EQ(two.actions[1].detail, ActionDetail::kSetExpression);
@@ -129,7 +129,7 @@ TEST(NewerSyntax, IsNamedWhereNothingCanBeSaidOfIt) {
         "CREATE PROPERTY GRAPH g VERTEX TABLES (t)", "DROP PROPERTY GRAPH g",
         "UPDATE t FOR PORTION OF valid FROM '2024-01-01' TO '2025-01-01' SET a = 1",
         "INSERT INTO t VALUES (1) ON CONFLICT (a) DO SELECT RETURNING *"}) {
-    const Action action = read_meaning(Dialect::kPostgres, newer).actions.front();
+    const Action action = analyze_statement(Dialect::kPostgres, newer).actions.front();
     EXPECT_EQ(static_cast<int>(action.kind), static_cast<int>(A::kUnknown)) << newer;
     EXPECT_EQ(action.new_name, "PostgreSQL 19") << newer << ": " << describe_detail(action);
   }
@@ -139,7 +139,7 @@ TEST(NewerSyntax, WhatIsBrokenStaysSo) {
   for (const char* broken : {"CREATE TABLE x (a int GENERATED ALWAYS AS)", "ALTER TABEL t ADD a int",
                              "MERGE INTO RETURNING", "ALTER TABLE t ADD COLUMN a NOT", "SELECT 1 FROM",
                              "CREATE TABLE x (a int) (b int) VIRTUAL", "GRANT WITH SET"}) {
-    const Action action = read_meaning(Dialect::kPostgres, broken).actions.front();
+    const Action action = analyze_statement(Dialect::kPostgres, broken).actions.front();
     EXPECT_EQ(static_cast<int>(action.kind), static_cast<int>(A::kUnknown)) << broken;
   }
 }

@@ -108,7 +108,7 @@ TEST(MigrationPlan, AppliesWhatIsPendingInOrderWithAllThatTheApplierNeeds) {
   ASSERT_EQ(made.steps[0].statements.size(), 2u);
   EXPECT_EQ(made.steps[0].statements[1].text, "CREATE TABLE c ()");
   EXPECT_EQ(made.steps[0].statements[1].place.line, 2u);
-  EXPECT_EQ(made.steps[0].meanings.size(), 2u);
+  EXPECT_EQ(made.steps[0].analyses.size(), 2u);
   EXPECT_EQ(made.steps[0].file, "m/2_x.sql");
   EXPECT_EQ(made.last_known, StepId{"10"});
 }
@@ -398,7 +398,7 @@ TEST(MigrationPlan, ASingleTransactionAroundTheFileIsOurs) {
   const auto made = plan(all, {}, request());
   ASSERT_EQ(made.steps[0].statements.size(), 1u);
   EXPECT_EQ(made.steps[0].statements[0].text, "CREATE TABLE a ()");
-  EXPECT_EQ(made.steps[0].meanings.size(), 1u);
+  EXPECT_EQ(made.steps[0].analyses.size(), 1u);
   EXPECT_TRUE(made.steps[0].step.atomic);
 }
 

@@ -74,7 +74,7 @@ Verdict verdict(const char* change) {
   Schema unknown;
   Schema known;
   replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, kSchema, ""), known);
-  const std::vector<Meaning> migration{read_meaning(Dialect::kPostgres, change)};
+  const std::vector<Analysis> migration{analyze_statement(Dialect::kPostgres, change)};
   const Verdict verdict = classify(migration, false, Stage::kPostDeploy, known).front().whole.verdict;
   EXPECT_EQ(classify(migration, false, Stage::kPostDeploy, unknown).front().whole.verdict, verdict) << change;
   return verdict;
@@ -204,7 +204,7 @@ TEST(PostgresTruth, WhatCannotRunInATransaction) {
        }) {
     const std::string said = refusal(sql);
     const bool refused = said.find("transaction block") != std::string::npos;
-    EXPECT_EQ(refused, read_meaning(Dialect::kPostgres, sql).in_transaction == InTransaction::kRefused)
+    EXPECT_EQ(refused, analyze_statement(Dialect::kPostgres, sql).in_transaction == InTransaction::kRefused)
         << sql << ": " << said;
   }
 }
@@ -235,8 +235,8 @@ TEST(PostgresTruth, ANewEnumValueIsUsedOnlyAfterItsTransaction) {
     Script script;
     script.text = sql;
     const auto statements = split_statements(Dialect::kPostgres, sql, "x.sql");
-    std::vector<Meaning> meanings;
-    for (const auto& statement : *statements) meanings.push_back(read_meaning(Dialect::kPostgres, statement.text));
+    std::vector<Analysis> meanings;
+    for (const auto& statement : *statements) meanings.push_back(analyze_statement(Dialect::kPostgres, statement.text));
     const auto mode = transaction_mode(Dialect::kPostgres, script, *statements, meanings);
     return mode ? "" : mode.error().reason;
   };

@@ -32,7 +32,7 @@ std::string bytes_of(const std::filesystem::path& path) {
 
 bool may_swap(const std::string& earlier, const std::string& later) {
   const auto footprint = [](const std::string& sql) {
-    return footprint_of(Dialect::kPostgres, {}, {read_meaning(Dialect::kPostgres, sql)}, {});
+    return footprint_of(Dialect::kPostgres, {}, {analyze_statement(Dialect::kPostgres, sql)}, {});
   };
   return why_in_order(footprint(earlier), footprint(later)).empty();
 }
@@ -224,12 +224,13 @@ TEST(Deparse, WhatIsWrittenMeansTheSame) {
       const std::string statement = "ALTER TABLE " + q + " ADD other int, " + command;
       const auto alone = only_command(statement, 1);
       ASSERT_TRUE(alone) << statement;
-      Meaning meant = read_meaning(Dialect::kPostgres, statement);
-      Meaning written = read_meaning(Dialect::kPostgres, *alone);
+      Analysis meant = analyze_statement(Dialect::kPostgres, statement);
+      Analysis written = analyze_statement(Dialect::kPostgres, *alone);
       ASSERT_EQ(meant.actions.size(), 2U) << statement;
       meant.actions[1].position = 0;
       EXPECT_EQ(written.actions.front(), meant.actions[1]) << statement << "\n" << *alone;
-      EXPECT_EQ(written.names, read_meaning(Dialect::kPostgres, "ALTER TABLE " + q + " " + command).names) << *alone;
+      EXPECT_EQ(written.names, analyze_statement(Dialect::kPostgres, "ALTER TABLE " + q + " " + command).names)
+          << *alone;
     }
     EXPECT_EQ(concurrently("CREATE INDEX " + q + " ON " + q + " (" + q + ")", 0)->sql,
               "CREATE INDEX CONCURRENTLY " + q + " ON " + q + " (" + q + ")");
@@ -428,7 +429,7 @@ TEST(Split, ATriggerComesBehindItsFunction) {
   std::string all;
   for (const SplitPart& part : split->parts) all += part.up;
   EXPECT_LT(all.find("CREATE FUNCTION f"), all.find("CREATE TRIGGER g")) << all;
-  EXPECT_THAT(read_meaning(Dialect::kPostgres, "CREATE TRIGGER g AFTER INSERT ON u EXECUTE FUNCTION s.f()").names,
+  EXPECT_THAT(analyze_statement(Dialect::kPostgres, "CREATE TRIGGER g AFTER INSERT ON u EXECUTE FUNCTION s.f()").names,
               testing::Contains(ObjectName{ObjectKind::kFunction, "s", "f"}));
 }
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/name.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/postgres_parser.h"
 #include "migration/sql/statements.h"
 
@@ -184,7 +184,7 @@ TEST(PostgresParser, AnswersWhateverItIsGiven) {
 TEST(PostgresParser, TooDeepIsNoVerdict) {
   std::string deep = "UPDATE t SET a = 1";
   for (int i = 0; i < 10'000; ++i) deep += "+1";
-  const Meaning meaning = read_meaning(Dialect::kPostgres, deep);
+  const Analysis meaning = analyze_statement(Dialect::kPostgres, deep);
   EXPECT_EQ(meaning.actions.at(0).kind, ActionKind::kUnknown);
   EXPECT_THAT(describe_detail(meaning.actions.at(0)), HasSubstr("too deeply to analyse"));
 }
@@ -294,7 +294,7 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithPostgres) {
     if (!split) continue;
     for (const auto& statement : *split) {
       EXPECT_EQ(sql.substr(statement.offset, statement.text.size()), statement.text);
-      EXPECT_FALSE(read_meaning(Dialect::kPostgres, statement.text).actions.empty());
+      EXPECT_FALSE(analyze_statement(Dialect::kPostgres, statement.text).actions.empty());
     }
     if (!is_utf8(sql)) continue;
     const auto theirs = split_by_parser(sql);
@@ -318,7 +318,7 @@ TEST(SplitRandom, AnswersAnyBytesAndAgreesWithSqlite) {
     if (!split) continue;
     for (const auto& statement : *split) {
       EXPECT_EQ(sql.substr(statement.offset, statement.text.size()), statement.text);
-      EXPECT_FALSE(read_meaning(Dialect::kSqlite, statement.text).actions.empty());
+      EXPECT_FALSE(analyze_statement(Dialect::kSqlite, statement.text).actions.empty());
       // sqlite3_complete() takes CREATE TRIGGER anywhere after EXPLAIN for one; SQLite's parser does not.
       if (statement.text.starts_with("EXPLAIN")) continue;
       ++compared;
@@ -347,7 +347,7 @@ TEST(SplitRandom, AnswersPureNoise) {
         EXPECT_FALSE(split.error().message.empty());
         continue;
       }
-      for (const auto& statement : *split) read_meaning(dialect, statement.text);
+      for (const auto& statement : *split) analyze_statement(dialect, statement.text);
     }
     (void)parse_postgres(noise);
   }

@@ -17,11 +17,12 @@ constexpr const char* kBefore = R"sql(CREATE TABLE people (id integer PRIMARY KE
 CREATE TABLE t (id integer PRIMARY KEY, name varchar(20) NOT NULL, note text, kind text DEFAULT 'a', boss integer);
 CREATE INDEX t_note ON t (note))sql";
 
-std::vector<Meaning> replay(SqliteReplay& replay, const std::string& sql) {
+std::vector<Analysis> replay(SqliteReplay& replay, const std::string& sql) {
   const auto statements = split_statements(Dialect::kSqlite, sql, "x.sql");
   EXPECT_TRUE(statements.has_value());
-  std::vector<Meaning> meanings;
-  for (const Statement& statement : *statements) meanings.push_back(read_meaning(Dialect::kSqlite, statement.text));
+  std::vector<Analysis> meanings;
+  for (const Statement& statement : *statements)
+    meanings.push_back(analyze_statement(Dialect::kSqlite, statement.text));
   return replay.effect(*statements, std::move(meanings));
 }
 
@@ -68,7 +69,7 @@ std::vector<std::string> effect_of(const std::string& sql, int others = 0) {
   replay(all, kBefore);
   fill(all, others);
   std::vector<std::string> words;
-  for (const Meaning& meaning : replay(all, sql)) {
+  for (const Analysis& meaning : replay(all, sql)) {
     for (const Action& action : meaning.actions) {
       if (const std::string word = word_of(action.kind); !word.empty()) {
         words.push_back(word + (action.part.empty() ? "" : " " + action.part));
@@ -178,7 +179,7 @@ TEST(SqliteReplay, ARenamedColumnIsFollowedEverywhere) {
   const auto meanings = replay(all,
                                "CREATE TABLE n (id integer PRIMARY KEY, owner text REFERENCES people (badge));"
                                "INSERT INTO n SELECT * FROM pets; DROP TABLE pets; ALTER TABLE n RENAME TO pets");
-  for (const Meaning& meaning : meanings) EXPECT_EQ(word_of(meaning.actions.front().kind), "");
+  for (const Analysis& meaning : meanings) EXPECT_EQ(word_of(meaning.actions.front().kind), "");
 }
 
 TEST(SqliteReplay, FullTextTablesAndTheirShadowsStayTogether) {

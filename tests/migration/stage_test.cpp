@@ -23,7 +23,7 @@ using testing::Not;
 struct Read {
   Script script;
   std::vector<Statement> statements;
-  std::vector<Meaning> meanings;
+  std::vector<Analysis> meanings;
 };
 
 Read read(Dialect dialect, std::string text) {
@@ -33,7 +33,7 @@ Read read(Dialect dialect, std::string text) {
   auto statements = split_statements(dialect, read.script.text, read.script.path);
   EXPECT_TRUE(statements) << (statements ? "" : statements.error().message);
   if (statements) read.statements = *statements;
-  read.meanings = meanings_of(dialect, read.statements, {});
+  read.analyses = analyses_of(dialect, read.statements, {});
   return read;
 }
 
@@ -44,8 +44,8 @@ StageDecision decide(const Read& it, const StageRules& rules, std::string id = "
   migration.repeatable = migration.id.value.starts_with("R__");
   migration.up = it.script;
   Schema schema;
-  const auto judged = classify(it.meanings, it.script.no_transaction, rules.new_constraint, schema);
-  return decide_stage(migration, it.script, it.statements, it.meanings, judged, rules);
+  const auto judged = classify(it.analyses, it.script.no_transaction, rules.new_constraint, schema);
+  return decide_stage(migration, it.script, it.statements, it.analyses, judged, rules);
 }
 
 StageDecision decide(Dialect dialect, std::string text, const StageRules& rules = {}) {
@@ -524,7 +524,7 @@ TEST(MigrationStage, WithoutStatementsThereIsNone) {
 std::string mode(Dialect dialect, std::string text, bool marker = false) {
   Read it = read(dialect, std::move(text));
   it.script.no_transaction = marker;
-  const auto mode = transaction_mode(dialect, it.script, it.statements, it.meanings);
+  const auto mode = transaction_mode(dialect, it.script, it.statements, it.analyses);
   if (!mode) {
     if (mode.error().reason != "ENUM_VALUE_IN_USE") {
       EXPECT_THAT(mode.error().message, AllOf(HasSubstr("m/0004_x.sql:"), HasSubstr("-- syzygy:no-transaction")));
@@ -613,7 +613,7 @@ TEST(TransactionMode, NothingMayReleaseTheLockThatGuardsAStep) {
        {"DISCARD ALL", "SELECT pg_advisory_unlock_all()", "SELECT pg_catalog.pg_advisory_unlock_all()"}) {
     Read it = read(Dialect::kPostgres, sql);
     it.script.no_transaction = true;
-    const auto mode = transaction_mode(Dialect::kPostgres, it.script, it.statements, it.meanings);
+    const auto mode = transaction_mode(Dialect::kPostgres, it.script, it.statements, it.analyses);
     ASSERT_FALSE(mode) << sql;
     EXPECT_EQ(mode.error().reason, "FREES_LOCKS");
     EXPECT_THAT(mode.error().message, HasSubstr("m/0004_x.sql:1:1"));

@@ -94,7 +94,7 @@ Result<SplitOptions> options_of(const Settings& settings, const SplitArgs& args)
 
 // Replays the files to get SQLite's tables before the migration, and the migration's net effects.
 Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& migration,
-                     std::vector<Meaning>& effects) {
+                     std::vector<Analysis>& effects) {
   SqliteReplay replay;
   Schema schema;
   for (const Migration* one = migrations.data(); one <= &migration; ++one) {
@@ -113,9 +113,10 @@ Schema sqlite_before(const std::vector<Migration>& migrations, const Migration& 
     }
     const auto statements = statements_of(Dialect::kSqlite, one->up);
     if (!statements) continue;  // reported when that migration is applied
-    std::vector<Meaning> meanings;
-    for (const Statement& statement : *statements) meanings.push_back(read_meaning(Dialect::kSqlite, statement.text));
-    effects = replay.effect(*statements, std::move(meanings));
+    std::vector<Analysis> analyses;
+    for (const Statement& statement : *statements)
+      analyses.push_back(analyze_statement(Dialect::kSqlite, statement.text));
+    effects = replay.effect(*statements, std::move(analyses));
   }
   return schema;
 }
@@ -128,7 +129,7 @@ struct Before {
 };
 
 Result<Before> schema_before(const Context& context, const std::vector<Migration>& migrations,
-                             const Migration& migration, std::vector<Meaning>& effects) {
+                             const Migration& migration, std::vector<Analysis>& effects) {
   const Settings& settings = context.settings;
   const Dialect dialect = dialect_of(settings);
   Before before;
@@ -160,11 +161,11 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
     return before;
   }
   for (const Migration* one = migrations.data(); one != &migration; ++one) {
-    const std::vector<Meaning> meanings =
+    const std::vector<Analysis> analyses =
         replay(dialect, statements_of(dialect, one->up), before.directory, one->schema);
     if (!before.database || is_applied(*one)) continue;
     before.database->begin_migration();
-    for (const Meaning& meaning : meanings) before.database->apply(meaning);
+    for (const Analysis& analysis : analyses) before.database->apply(analysis);
   }
   return before;
 }

@@ -57,10 +57,10 @@ ApplyResult GuardedTarget::apply_non_transactional(const Context& context) {
   return result;
 }
 
-Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recovery& recovery, const Meaning& meaning) {
+Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recovery& recovery, const Analysis& analysis) {
   const auto began = Steady::now();
   for (;;) {
-    auto builder = recovery.index_builder(meaning);
+    auto builder = recovery.index_builder(analysis);
     if (!builder) return std::unexpected(builder.error());
     if (!*builder) break;
     if (options_.lock_patience.count() > 0 && since(began) >= options_.lock_patience) {
@@ -77,7 +77,7 @@ Sql<void> GuardedTarget::without_invalid_indexes(const Context& context, Recover
       return std::unexpected(SqlError{SqlError::Kind::kCancelled, "stopped", "", 0});
     }
   }
-  auto dropped = recovery.drop_invalid_indexes(meaning);
+  auto dropped = recovery.drop_invalid_indexes(analysis);
   if (!dropped) return std::unexpected(dropped.error());
   for (const std::string& name : *dropped) {
     report(context.progress, Progress::Kind::kIndexDropped,
@@ -90,11 +90,11 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_alone(const Conte
                                                                      const RunOptions& waits) {
   const PlannedStep& step = context.step;
   const auto refused = [&](SqlError error) { return std::unexpected(Refused{std::move(error), index, ""}); };
-  Recovery* recovery = index < step.meanings.size() ? db_->recovery() : nullptr;
+  Recovery* recovery = index < step.analyses.size() ? db_->recovery() : nullptr;
   if (recovery != nullptr) {
-    if (auto clean = without_invalid_indexes(context, *recovery, step.meanings[index]); !clean)
+    if (auto clean = without_invalid_indexes(context, *recovery, step.analyses[index]); !clean)
       return refused(clean.error());
-    const auto rest = recovery->rest_of(step.meanings[index]);
+    const auto rest = recovery->rest_of(step.analyses[index]);
     if (!rest) return refused(rest.error());
     if (*rest) {
       report(context.progress, Progress::Kind::kNotice,
@@ -168,7 +168,7 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Contex
     }
     // Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler.
     const bool wraps = repeatable && holds_others_up(waiting.request) && (waiting.found.size() > 1 || !direct) &&
-                       step.meanings[index].in_transaction == InTransaction::kAllowed &&
+                       step.analyses[index].in_transaction == InTransaction::kAllowed &&
                        bracket_of(step.statements[index].text) == Bracket::kNone;
     if (wraps) waiting.attempt.limit = options_.lock_timeout;
     const auto began = Steady::now();

@@ -22,7 +22,7 @@ GuardedTarget::Ended GuardedTarget::run_on_behalf(const Context& context, std::s
                                                   const std::vector<std::string>& statements, Left left) {
   const PlannedStep& step = context.step;
   LockRequest request{.wanted = {}, .settings = lock_request(step, 0, index).settings};
-  for (TableLock& lock : table_locks(read_meaning(Dialect::kPostgres, statements.back()))) {
+  for (TableLock& lock : table_locks(analyze_statement(Dialect::kPostgres, statements.back()))) {
     request.wanted.push_back({std::move(lock), index, request.settings.size()});
   }
   Waiting waiting(options_, std::move(request));

@@ -190,14 +190,14 @@ std::string advice_on_ours(Driver& db, const SqlError& error, const std::string&
   return run_by_administrator({"GRANT " + row[0] + " TO " + row[2]});
 }
 
-std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning& meaning, bool atomic,
+std::string advice_on_statement(Driver& db, const SqlError& error, const Analysis& analysis, bool atomic,
                                 bool limit_asked_for) {
   if (error.state == "57014") return advice_on_timeout(db, limit_asked_for);
   // invalid_transaction_termination, active_sql_transaction
   if (atomic && (error.state == "2D000" || error.state == "25001")) {
     return "This statement cannot run in the migration's transaction. Add -- syzygy:no-transaction to the file.";
   }
-  const Action& action = meaning.actions.front();
+  const Action& action = analysis.actions.front();
   const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
   if (violated && action.kind == ActionKind::kValidateConstraint && action.object.kind == ObjectKind::kTable) {
     return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
@@ -206,7 +206,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning
            sql_name(action.object) + " DROP CONSTRAINT " + sql_name(action.part) + ";";
   }
   if (error.kind != SqlError::Kind::kRights) return "";
-  return run_by_administrator(MissingPrivileges(db).lacking(meaning.actions));
+  return run_by_administrator(MissingPrivileges(db).lacking(analysis.actions));
 }
 
 }  // namespace syzygy::migration

@@ -18,7 +18,7 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
 std::string advice_on_ours(Driver& db, const SqlError& error, const std::string& schema, bool limit_asked_for);
 
 // For a statement of a migration. `atomic`: it ran in the step's transaction.
-std::string advice_on_statement(Driver& db, const SqlError& error, const Meaning& meaning, bool atomic,
+std::string advice_on_statement(Driver& db, const SqlError& error, const Analysis& analysis, bool atomic,
                                 bool limit_asked_for);
 
 // "a; b", for one line.

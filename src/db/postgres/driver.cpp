@@ -326,8 +326,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     if (error.kind == SqlError::Kind::kReadOnly && is_standby()) return std::string(kStandby);
     return advice_on_ours(*this, error, options_.schema, asks_for("statement_timeout"));
   }
-  std::string advice(const SqlError& error, const Meaning& meaning, bool atomic) override {
-    return advice_on_statement(*this, error, meaning, atomic, asks_for("statement_timeout"));
+  std::string advice(const SqlError& error, const Analysis& analysis, bool atomic) override {
+    return advice_on_statement(*this, error, analysis, atomic, asks_for("statement_timeout"));
   }
 
   std::vector<Finding> diagnose() override {

@@ -79,8 +79,9 @@ Comparison compare_columns(const LegacySwap& swap, const SwapState& state) {
   // Without USING, the generated SQL had an explicit cast, which truncates where the original statement fails.
   const auto cast = match_sql(swap.original + ";" + expression, "{column};{column}::{type}");
   const bool only_casts =
-      cast && read_meaning(Dialect::kPostgres, "ALTER TABLE t ALTER c TYPE " + cast->at("type")).actions.front().kind ==
-                  ActionKind::kAlterColumnType;
+      cast &&
+      analyze_statement(Dialect::kPostgres, "ALTER TABLE t ALTER c TYPE " + cast->at("type")).actions.front().kind ==
+          ActionKind::kAlterColumnType;
   if (only_casts && state.can_truncate) {
     comparison.value = swap.original;
     comparison.caveat = fmt::format("If long values are meant to be truncated, first set {} = {} in those rows. ",

@@ -263,9 +263,9 @@ Sql<std::vector<LockHolder>> PostgresLocks::holders(const std::vector<FoundLock>
   return holders;
 }
 
-Sql<std::optional<Blocker>> PostgresLocks::holder_of(const Meaning& meaning) {
+Sql<std::optional<Blocker>> PostgresLocks::holder_of(const Analysis& analysis) {
   std::string names;
-  for (const Action& action : meaning.actions) {
+  for (const Action& action : analysis.actions) {
     for (const ObjectName* object : {&action.object, &action.on}) {
       if (!object->name.empty()) names += (names.empty() ? "" : "\n") + quoted_name(*object);
     }

@@ -14,9 +14,9 @@ struct ConcurrentIndex {
   std::string table;
 };
 
-std::vector<ConcurrentIndex> concurrent_indexes(const Meaning& meaning) {
+std::vector<ConcurrentIndex> concurrent_indexes(const Analysis& analysis) {
   std::vector<ConcurrentIndex> indexes;
-  for (const Action& action : meaning.actions) {
+  for (const Action& action : analysis.actions) {
     const bool builds = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
     if (!builds || !action.concurrently || action.object.name.empty()) continue;
     indexes.push_back({action.object.name, action.on.name.empty() ? "" : quoted_name(action.on)});
@@ -52,7 +52,7 @@ Sql<Query> PostgresRecovery::same_server() {
   return Query{started + " = $1", {rows->front()[0]}};
 }
 
-Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Meaning& meaning) {
+Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Analysis& analysis) {
   std::vector<std::string> dropped;
   const auto drop = [&](const Sql<Rows>& found) -> Sql<void> {
     if (!found) return std::unexpected(found.error());
@@ -62,13 +62,13 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Meani
     }
     return {};
   };
-  for (const ConcurrentIndex& index : concurrent_indexes(meaning)) {
+  for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
     auto done =
         drop(db_.query("select i.indexrelid::pg_catalog.regclass::text from (" + std::string(kInvalidIndexes) + ") i",
                        {index.name, index.table}));
     if (!done) return std::unexpected(done.error());
   }
-  for (const Action& action : meaning.actions) {
+  for (const Action& action : analysis.actions) {
     if (action.kind != ActionKind::kReindex || !action.concurrently || action.object.name.empty()) continue;
     // The replacement indexes, or the replaced ones. Another session that is reindexing this table would hold a lock on
     // it throughout.
@@ -87,8 +87,8 @@ Sql<std::vector<std::string>> PostgresRecovery::drop_invalid_indexes(const Meani
   return dropped;
 }
 
-Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Meaning& meaning) {
-  for (const Action& action : meaning.actions) {
+Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Analysis& analysis) {
+  for (const Action& action : analysis.actions) {
     const bool detaches = action.kind == ActionKind::kDetachPartition && action.concurrently;
     if (!detaches || action.detail == ActionDetail::kFinalize) continue;  // servers before 14 do not know it
     auto rows = db_.query(
@@ -102,8 +102,8 @@ Sql<std::optional<std::string>> PostgresRecovery::rest_of(const Meaning& meaning
   return std::nullopt;
 }
 
-Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const Meaning& meaning) {
-  for (const ConcurrentIndex& index : concurrent_indexes(meaning)) {
+Sql<std::optional<Blocker>> PostgresRecovery::index_builder(const Analysis& analysis) {
+  for (const ConcurrentIndex& index : concurrent_indexes(analysis)) {
     // For another role's build, the server shows only the session. But every build holds this lock on its table
     // throughout, and only one session can.
     auto rows = db_.query(

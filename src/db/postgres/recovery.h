@@ -11,9 +11,9 @@ class PostgresRecovery final : public Recovery {
   explicit PostgresRecovery(PostgresTransactions& db) : db_(db) {}
 
   std::optional<std::uint64_t> transactions_begun() override;
-  Sql<std::optional<std::string>> rest_of(const Meaning& meaning) override;
-  Sql<std::optional<Blocker>> index_builder(const Meaning& meaning) override;
-  Sql<std::vector<std::string>> drop_invalid_indexes(const Meaning& meaning) override;
+  Sql<std::optional<std::string>> rest_of(const Analysis& analysis) override;
+  Sql<std::optional<Blocker>> index_builder(const Analysis& analysis) override;
+  Sql<std::vector<std::string>> drop_invalid_indexes(const Analysis& analysis) override;
   Sql<Query> same_server() override;
 
  private:

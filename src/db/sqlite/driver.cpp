@@ -341,7 +341,7 @@ class SqliteDriver final : public Driver {
                ? ""
                : "The file is read-only. To make it writable, run:\n  chmod u+w " + path_;
   }
-  std::string advice(const SqlError& error, const Meaning&, bool) override { return advice(error); }
+  std::string advice(const SqlError& error, const Analysis&, bool) override { return advice(error); }
 
   Result<Identity> identity() override {
     std::error_code error;

@@ -88,12 +88,13 @@ bool ExistingObjects::named_in(std::string_view text) const {
   return false;
 }
 
-bool ExistingObjects::changed_by(const std::vector<Statement>& statements, const std::vector<Meaning>& meanings) const {
+bool ExistingObjects::changed_by(const std::vector<Statement>& statements,
+                                 const std::vector<Analysis>& analyses) const {
   if (by_name_.empty()) return false;
   const bool any_schema = std::ranges::any_of(
       statements, [](const Statement& statement) { return lower(statement.text).contains("search_path"); });
-  for (std::size_t i = 0; i < meanings.size(); ++i) {
-    for (const Action& action : meanings[i].actions) {
+  for (std::size_t i = 0; i < analyses.size(); ++i) {
+    for (const Action& action : analyses[i].actions) {
       if (changed_by(action, statements[i].text, any_schema)) return true;
     }
   }

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -35,7 +35,7 @@ class ExistingObjects {
 
   // Whether the statements change any of the objects. Opaque code is assumed to change whatever it names; a mere
   // reference is not a change.
-  [[nodiscard]] bool changed_by(const std::vector<Statement>& statements, const std::vector<Meaning>& meanings) const;
+  [[nodiscard]] bool changed_by(const std::vector<Statement>& statements, const std::vector<Analysis>& analyses) const;
 
  private:
   [[nodiscard]] bool stands(const ObjectName& object, bool any_schema) const;

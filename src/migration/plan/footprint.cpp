@@ -79,17 +79,17 @@ class Tracks {
   Footprint footprint;
 
   // `text` is the statement for PostgreSQL, and empty otherwise.
-  void follow(const Meaning& meaning, std::string_view text) {
+  void follow(const Analysis& analysis, std::string_view text) {
     // A query, or code: every relation that it names.
-    const bool reads = !std::ranges::all_of(meaning.actions, is_structural);
+    const bool reads = !std::ranges::all_of(analysis.actions, is_structural);
     named_.reset();
-    if (reads && !text.empty() && meaning.actions.front().kind != ActionKind::kInsert) named_ = columns_named_by(text);
-    if (named_ && named_->size() * meaning.names.size() > kColumnMarksMax) named_.reset();
-    for (const Action& action : meaning.actions) follow(action);
-    for (const Action& action : meaning.actions) {
+    if (reads && !text.empty() && analysis.actions.front().kind != ActionKind::kInsert) named_ = columns_named_by(text);
+    if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
+    for (const Action& action : analysis.actions) follow(action);
+    for (const Action& action : analysis.actions) {
       if (action.detail == ActionDetail::kReadInBody) need(kRows, action.object);  // now, not when a routine is called
     }
-    for (const ObjectName& name : meaning.names) {
+    for (const ObjectName& name : analysis.names) {
       if (is_routine_or_type(name.kind)) {
         need(kOther, name);
       } else if (reads) {
@@ -443,15 +443,15 @@ std::string why(const std::string& what, const ObjectName& shown) {
 
 }  // namespace
 
-Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Meaning>& meanings,
+Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before) {
   Tracks tracks(before);
-  for (std::size_t i = 0; i < meanings.size(); ++i) {
+  for (std::size_t i = 0; i < analyses.size(); ++i) {
     const bool has_text = dialect == Dialect::kPostgres && i < statements.size();
-    tracks.follow(meanings[i], has_text ? statements[i].text : std::string_view());
+    tracks.follow(analyses[i], has_text ? statements[i].text : std::string_view());
     if (dialect != Dialect::kSqlite || i >= statements.size()) continue;
     // SQLite statements are read from tokens, not from a tree, so any word may be a table name.
-    const ActionKind kind = meanings[i].actions.front().kind;
+    const ActionKind kind = analyses[i].actions.front().kind;
     const bool alters = kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
     Lexer lexer(dialect, statements[i].text);
     while (const auto token = lexer.next_visible()) {

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "migration/schema/schema.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -33,7 +33,7 @@ struct Footprint {
 };
 
 // `before` is the schema before the migration.
-Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Meaning>& meanings,
+Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before);
 
 // A set of numbered footprints that can be searched for conflicts.

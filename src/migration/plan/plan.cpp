@@ -68,7 +68,7 @@ Result<Read> read_script(const PlanRequest& request, const Script& script) {
   if (!statements) return std::unexpected(statements.error());
   Read read{read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}};
   if (request.quit.stop_requested()) return stopped();
-  auto mode = transaction_mode(dialect, script, read.statements, read.meanings);
+  auto mode = transaction_mode(dialect, script, read.statements, read.analyses);
   if (!mode) return std::unexpected(mode.error());
   read.mode = *mode;
   return read;
@@ -85,12 +85,12 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.name = migration.name;
   planned.file = script.path;
   const TransactionMode mode = read.mode;
-  std::tie(planned.statements, planned.meanings) = std::move(read).whole();
+  std::tie(planned.statements, planned.analyses) = std::move(read).whole();
   if (mode.unwrap) {  // only settings precede it, and those are never deduplicated
     planned.statements.erase(planned.statements.begin() + static_cast<std::ptrdiff_t>(mode.begin));
     planned.statements.pop_back();
-    planned.meanings.erase(planned.meanings.begin() + static_cast<std::ptrdiff_t>(mode.begin));
-    planned.meanings.pop_back();
+    planned.analyses.erase(planned.analyses.begin() + static_cast<std::ptrdiff_t>(mode.begin));
+    planned.analyses.pop_back();
   }
   planned.no_transaction = !mode.atomic;
   planned.decision = std::move(decision);
@@ -126,13 +126,13 @@ Result<void> check_characters(const PlanRequest& request, const Script& script, 
 // comment.
 Result<void> check_syntax(const Script& script, const Read& read) {
   if (script.stage) return {};
-  for (std::size_t i = 0; i < read.meanings.size(); ++i) {
-    const Action& action = read.meanings[i].actions.front();
+  for (std::size_t i = 0; i < read.analyses.size(); ++i) {
+    const Action& action = read.analyses[i].actions.front();
     const bool for_mysql = action.detail == ActionDetail::kMysqlSyntax;
     const bool broken = for_mysql || action.detail == ActionDetail::kSyntaxError;
     if (!broken || vouches(read.statements[i], "not-understood") || vouches(read.statements[i], "syntax-error"))
       continue;
-    const Place place = place_in(read.statements[i], read.meanings[i].stopped_at);
+    const Place place = place_in(read.statements[i], read.analyses[i].stopped_at);
     if (for_mysql) {
       return refuse("SQL_OF_MYSQL", at(script.path, place) + ": this statement " + describe_detail(action),
                     {{"file", script.path}, {"line", std::to_string(place.line)}});
@@ -310,31 +310,31 @@ class Planner {
       const Migration& earlier = migrations_[decided_];
       schema_.begin_migration();
       if (request_.dialect == Dialect::kSqlite) {
-        for (const Meaning& meaning : classified(earlier, Read{})) schema_.apply(meaning);
+        for (const Analysis& analysis : classified(earlier, Read{})) schema_.apply(analysis);
       } else {
         replay(earlier);
       }
     }
     ++decided_;
-    // The meanings in `read` are for the applier, whose session may have a different search_path.
-    std::vector<Meaning> of_project;
+    // The analyses in `read` are for the applier, whose session may have a different search_path.
+    std::vector<Analysis> of_project;
     if (!migration.schema.empty()) {
-      of_project = read.meanings;
+      of_project = read.analyses;
       qualify(request_.dialect, of_project, schema_, migration.schema);
     }
-    const std::vector<Meaning>& named = migration.schema.empty() ? read.meanings : of_project;
+    const std::vector<Analysis>& named = migration.schema.empty() ? read.analyses : of_project;
     // SQLite's net effects use names as written.
-    const std::vector<Meaning>& meanings = migration.schema.empty() ? classified(migration, read) : of_project;
-    qualify(request_.dialect, read.meanings, schema_);
+    const std::vector<Analysis>& analyses = migration.schema.empty() ? classified(migration, read) : of_project;
+    qualify(request_.dialect, read.analyses, schema_);
     if (request_.stage != PlanStage::kAll) {
       read.footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
     // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
-    if (meanings.size() != read.statements.size()) return {};
+    if (analyses.size() != read.statements.size()) return {};
     if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
     const auto said =
-        classify(meanings, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
-    return decide_stage(migration, migration.up, read.statements, meanings, said, request_.stages, read.times);
+        classify(analyses, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
+    return decide_stage(migration, migration.up, read.statements, analyses, said, request_.stages, read.times);
   }
 
   // Applies an earlier migration to the schema. An unreadable one may have done anything.
@@ -343,8 +343,8 @@ class Planner {
     if (!statements) return schema_.assume_anything();
     ReadStatements read =
         read_statements(request_.dialect, std::move(*statements), [this] { return request_.quit.stop_requested(); });
-    qualify(request_.dialect, read.meanings, schema_, earlier.schema);
-    for (const Meaning& meaning : read.meanings) schema_.apply(meaning);
+    qualify(request_.dialect, read.analyses, schema_, earlier.schema);
+    for (const Analysis& analysis : read.analyses) schema_.apply(analysis);
   }
 
   // decide() for reverts, which go backwards: the first call decides every migration up to this one.
@@ -358,10 +358,10 @@ class Planner {
     return decisions_[index];
   }
 
-  // The meanings that determine the stage. For SQLite these are the net effects, which need a replay of earlier
+  // The analyses that determine the stage. For SQLite these are the net effects, which need a replay of earlier
   // migrations.
-  [[nodiscard]] const std::vector<Meaning>& classified(const Migration& migration, const Read& read) {
-    if (request_.dialect != Dialect::kSqlite) return read.meanings;
+  [[nodiscard]] const std::vector<Analysis>& classified(const Migration& migration, const Read& read) {
+    if (request_.dialect != Dialect::kSqlite) return read.analyses;
     for (const auto index = static_cast<std::size_t>(&migration - migrations_.data()); effects_.size() <= index;) {
       const Migration& next = migrations_[effects_.size()];
       if (is_replaced(next)) {
@@ -369,12 +369,12 @@ class Planner {
         continue;
       }
       if (&next == &migration && !read.statements.empty()) {
-        effects_.push_back(replay_.effect(read.statements, read.meanings));
+        effects_.push_back(replay_.effect(read.statements, read.analyses));
         continue;
       }
       auto script = read_script(request_, next.up);
-      effects_.push_back(script ? replay_.effect(script->statements, std::move(script->meanings))
-                                : std::vector<Meaning>());
+      effects_.push_back(script ? replay_.effect(script->statements, std::move(script->analyses))
+                                : std::vector<Analysis>());
     }
     return effects_[static_cast<std::size_t>(&migration - migrations_.data())];
   }
@@ -460,7 +460,7 @@ class Planner {
     if (request_.beginning->standing.empty()) return "this database is empty";
     const ExistingObjects standing(request_.beginning->standing);
     const bool touched = std::ranges::any_of(
-        all, [&](const Pending& one) { return standing.changed_by(one.read.statements, one.read.meanings); });
+        all, [&](const Pending& one) { return standing.changed_by(one.read.statements, one.read.analyses); });
     return touched ? "" : "these migrations change nothing that already exists in this database";
   }
 
@@ -507,8 +507,8 @@ class Planner {
     if (stage_ == PlanStage::kAll) return {};
     auto& mine = waits ? closed_ : opened_;
     const auto& others = waits ? opened_ : closed_;
-    for (const Meaning& meaning : pending.read.meanings) {
-      for (const Action& action : meaning.actions) {
+    for (const Analysis& analysis : pending.read.analyses) {
+      for (const Action& action : analysis.actions) {
         const ObjectName& its = action.on.kind == ObjectKind::kNone ? action.object : action.on;
         const char* how = &its == &action.object ? "creates" : "grants privileges on";
         if (action.kind == ActionKind::kAddColumn) how = "adds a column to";
@@ -656,7 +656,7 @@ class Planner {
     if (stage_ == PlanStage::kAll) return Footprint{};
     auto up = read_script(request_, migration.up);
     if (!up) return std::unexpected(up.error());
-    return footprint_of(request_.dialect, up->statements, up->meanings, {});
+    return footprint_of(request_.dialect, up->statements, up->analyses, {});
   }
 
   Result<void> revert(const AppliedStep& applied, Left& left) {
@@ -725,8 +725,8 @@ class Planner {
 
   const std::vector<Migration>& migrations_;
   SqliteReplay replay_;
-  std::vector<std::vector<Meaning>> effects_;  // of SQLite, by migration
-  Schema schema_;                              // after the first `decided_` migrations
+  std::vector<std::vector<Analysis>> effects_;  // of SQLite, by migration
+  Schema schema_;                               // after the first `decided_` migrations
   std::size_t decided_ = 0;
   std::vector<StageDecision> decisions_;
   std::map<std::string, AccessChange> opened_;  // by the plan

@@ -48,7 +48,7 @@ struct PlannedStep {
   std::string name;  // "add_email"
   std::string file;
   std::vector<Statement> statements;  // to run, in order; empty for a migration without statements
-  std::vector<Meaning> meanings;      // of the statements, at the same positions
+  std::vector<Analysis> analyses;     // of the statements, at the same positions
   bool no_transaction = false;        // runs outside a transaction; then step.atomic is false
   StageDecision decision;
 };

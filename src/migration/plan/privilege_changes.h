@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 

@@ -88,7 +88,7 @@ Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditio
   sources.part = bridge.constraint;
   sources.columns = preconditions.conversion.columns;
   sources.columns.push_back(preconditions.column);
-  for (Piece& piece : pieces) piece.acts_as = meaning_of(helper);
+  for (Piece& piece : pieces) piece.acts_as = analysis_of(helper);
   return pieces;
 }
 

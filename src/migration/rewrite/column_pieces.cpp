@@ -31,7 +31,7 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
   not_null.kind = ActionKind::kSetNotNull;
   not_null.object = action.object;
   not_null.part = action.part;
-  set.acts_as = meaning_of(not_null);
+  set.acts_as = analysis_of(not_null);
   pieces.push_back(std::move(set));
 }
 
@@ -62,7 +62,7 @@ bool Rewriter::append_constraints(Pieces& pieces, Stage stage, std::size_t step,
     key.object = action.object;
     key.part = apart.name;
     key.columns = {action.part};
-    pieces.back().acts_as = meaning_of(key);
+    pieces.back().acts_as = analysis_of(key);
   }
   return true;
 }
@@ -121,7 +121,7 @@ Rewriter::Treated Rewriter::add_column(const Action& action) {
     }
     expression = *given;
     const auto probe =
-        read_meaning(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression).actions.front();
+        analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + expression).actions.front();
     kind = probe.default_kind;
     if (!probe.fills_itself) {
       return refuse("SPLIT_REFUSED",
@@ -189,7 +189,7 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
                 backfill_piece(action, {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};
   Action plain = action;  // its constraints are added by later pieces
   plain.parts.clear();
-  pieces.front().acts_as = pieces.back().acts_as = meaning_of(plain);
+  pieces.front().acts_as = pieces.back().acts_as = analysis_of(plain);
   notes_.push_back(place_ + ": the default of " + described(action) +
                    " is evaluated row by row in a backfill, so its values differ from those of the original statement");
   if (!append_constraints(pieces, Stage::kPostDeploy, 2, action)) return not_taken_apart();

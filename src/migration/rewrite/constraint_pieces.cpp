@@ -47,7 +47,7 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
   named.part = check.name;
   Piece& last = pieces.back();
   last.principal = last.down_last = true;
-  last.acts_as = meaning_of(named);
+  last.acts_as = analysis_of(named);
   last.down = validation.add();
   return true;
 }
@@ -124,7 +124,7 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAct
   pieces.push_back(principal(piece(*stage, 1, apart->constraint)));
   Action named = action;  // USING INDEX does not show which columns the constraint needs
   named.part = name;
-  pieces.back().acts_as = meaning_of(named);
+  pieces.back().acts_as = analysis_of(named);
   return pieces;
 }
 

@@ -79,9 +79,9 @@ bool names_any(const Action& action, const std::vector<std::string>& columns) {
 }
 
 // A default that uses the sequence or function would prevent its drop.
-bool drops_sequence_or_function(std::span<const Meaning> migration) {
-  return std::ranges::any_of(migration, [](const Meaning& meaning) {
-    return std::ranges::any_of(meaning.actions, [](const Action& action) {
+bool drops_sequence_or_function(std::span<const Analysis> migration) {
+  return std::ranges::any_of(migration, [](const Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, [](const Action& action) {
       return drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
     });
   });
@@ -92,7 +92,7 @@ bool drops_sequence_or_function(std::span<const Meaning> migration) {
 Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
   if (!staged_ || action.columns.empty()) return std::nullopt;
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
-  if (meaning_->actions.size() > 1) {
+  if (analysis_->actions.size() > 1) {
     if (!is_pre(classified) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
     return refuse("SPLIT_STAGE_NEEDED",
                   fills +
@@ -258,7 +258,7 @@ Rewriter::Treated Rewriter::derive_column(const Action& action, const std::strin
   const std::string finish =
       guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")), bridge.remove());
   Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, finish);
-  pieces[kBackfillPiece].acts_as = meaning_of(action);  // later statements may read the filled column
+  pieces[kBackfillPiece].acts_as = analysis_of(action);  // later statements may read the filled column
   // After a revert, the values in the column are final.
   pieces.back().down = bridge.install() + ";\nUPDATE " + bridge.table + " SET " + bridge.column + " = true;\n" +
                        verification.add() + ";\n" + verification.validate();

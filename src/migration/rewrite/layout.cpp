@@ -37,9 +37,9 @@ Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migratio
   const auto footprint = [&](const Migration& of, const std::string& text) {
     const auto statements = split_statements(dialect, text, of.up.path);
     if (!statements) return Footprint{.opaque = "cannot be read", .needs = {}, .changes = {}};
-    const std::vector<Meaning> meanings = meanings_of(dialect, *statements, schema, of.schema);
-    Footprint its = footprint_of(dialect, *statements, meanings, schema);
-    for (const Meaning& meaning : meanings) schema.apply(meaning);
+    const std::vector<Analysis> analyses = analyses_of(dialect, *statements, schema, of.schema);
+    Footprint its = footprint_of(dialect, *statements, analyses, schema);
+    for (const Analysis& analysis : analyses) schema.apply(analysis);
     return its;
   };
   for (const Migration* one = migrations.data(); one != &migration; ++one)

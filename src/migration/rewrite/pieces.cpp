@@ -13,9 +13,9 @@ namespace {
 
 // The order in which PostgreSQL runs the subcommands of an ALTER TABLE. Among those that in_order() ranks equally,
 // defaults go first because they are pre-deploy, and keys precede the foreign keys that may reference them.
-std::vector<const Action*> in_execution_order(const Meaning& meaning) {
-  std::vector<const Action*> actions = in_order(meaning);
-  if (!meaning.alters_table) return actions;
+std::vector<const Action*> in_execution_order(const Analysis& analysis) {
+  std::vector<const Action*> actions = in_order(analysis);
+  if (!analysis.alters_table) return actions;
   const auto is_constraint = [](const Action* action) {
     return action->kind == ActionKind::kAddConstraint || action->kind == ActionKind::kSetNotNull;
   };
@@ -73,15 +73,15 @@ bool Rewriter::begins_with(std::string_view keyword) const {
   return Lexer(options_.dialect, statement_).next_visible().value_or(Lexeme{}).is(keyword);
 }
 
-Meaning Rewriter::meaning_of(const Action& action) const {
-  Meaning meaning;
-  meaning.actions = {action};
-  meaning.names = meaning_->names;
-  return meaning;
+Analysis Rewriter::analysis_of(const Action& action) const {
+  Analysis analysis;
+  analysis.actions = {action};
+  analysis.names = analysis_->names;
+  return analysis;
 }
 
 bool Rewriter::any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const {
-  return std::any_of(meaning_ + 1, migration_.data() + migration_.size(), [&](const Meaning& later) {
+  return std::any_of(analysis_ + 1, migration_.data() + migration_.size(), [&](const Analysis& later) {
     return std::ranges::any_of(
         later.actions, [&](const Action& action) { return same_object(action.object, table) && matches(action); });
   });
@@ -151,22 +151,22 @@ void Rewriter::remember(const Action& action, const ClassifiedAction& classified
   added_.push_back({action, default_of(statement_, action.position).value_or("")});
 }
 
-Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, const Meaning& meaning,
+Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, const Analysis& analysis,
                                                const ClassifiedStatement& classified, const std::string& place,
                                                const std::string& file, std::size_t line) {
   statement_ = statement;
-  meaning_ = &meaning;
+  analysis_ = &analysis;
   place_ = place;
   file_ = file;
   line_ = line;
-  std::vector<std::optional<Pieces>> treated(meaning.actions.size());
+  std::vector<std::optional<Pieces>> treated(analysis.actions.size());
   bool any = false;
   const bool postgres = options_.dialect == Dialect::kPostgres;
   const bool rewrites = postgres && !options_.organize;
   table_clause_ = postgres ? table_clause_of(statement) : TableClause{};
   std::vector<std::size_t> order;
-  for (const Action* action : in_execution_order(meaning)) {
-    const auto i = static_cast<std::size_t>(action - meaning.actions.data());
+  for (const Action* action : in_execution_order(analysis)) {
+    const auto i = static_cast<std::size_t>(action - analysis.actions.data());
     order.push_back(i);
     if (options_.organize) continue;
     auto done = postgres ? treat(*action, classified.actions[i]) : treat_in_sqlite(*action, classified.actions[i]);
@@ -174,9 +174,9 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
     treated[i] = std::move(*done);
     any = any || treated[i].has_value();
     if (postgres) remember(*action, classified.actions[i], treated[i].has_value());
-    if (meaning.alters_table) schema_.apply(*action);
+    if (analysis.alters_table) schema_.apply(*action);
   }
-  if (!meaning.alters_table) schema_.apply(meaning);
+  if (!analysis.alters_table) schema_.apply(analysis);
   if (any && statement.contains(kGeneratedTag)) {
     return refuse("SPLIT_REFUSED", "contains " + std::string(kGeneratedTag) +
                                        ", which split uses to quote the SQL that it writes. Use another name or tag");
@@ -186,7 +186,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   const Classification& whole = classified.whole;
   const std::size_t commands = postgres ? command_count(statement) : 0;
   bool both = false;
-  if (commands > 1 && commands == meaning.actions.size() && whole.verdict == Verdict::kAmbiguous) {
+  if (commands > 1 && commands == analysis.actions.size() && whole.verdict == Verdict::kAmbiguous) {
     bool first = false;
     bool last = false;
     for (const ClassifiedAction& one : classified.actions) {
@@ -200,7 +200,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
   if (!any && !both) {
     Piece same;
     same.neutral = whole.verdict == Verdict::kNeutral;
-    same.setting = same.neutral && is_setting(options_.dialect, statement, meaning);
+    same.setting = same.neutral && is_setting(options_.dialect, statement, analysis);
     if (whole.verdict == Verdict::kAmbiguous) {
       if (!options_.unclear) {
         return refuse("SPLIT_STAGE_NEEDED",
@@ -211,12 +211,12 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
       same.stage = *options_.unclear;
     } else if (whole.verdict == Verdict::kPostDeploy) {
       same.stage = Stage::kPostDeploy;
-    } else if (meaning.actions.front().kind == ActionKind::kInsert && classified.actions.front().use == Use::kInUse) {
+    } else if (analysis.actions.front().kind == ActionKind::kInsert && classified.actions.front().use == Use::kInUse) {
       same.stage = options_.unclear.value_or(same.stage);  // with the other changes to rows
     }
     // When reverted on its own, it must leave the column as old code needs it.
-    const Action& only = meaning.actions.front();
-    if (rewrites && only.kind == ActionKind::kDropDefault && meaning.actions.size() == 1) {
+    const Action& only = analysis.actions.front();
+    if (rewrites && only.kind == ActionKind::kDropDefault && analysis.actions.size() == 1) {
       const Added* added = added_column(only.object, only.part);
       if (added != nullptr && !added->expression.empty()) {
         same.down = alter_column(only) + " SET DEFAULT " + added->expression;
@@ -233,7 +233,7 @@ Result<std::vector<Piece>> Rewriter::pieces_of(const std::string& statement, con
       std::ranges::move(*treated[i], std::back_inserter(pieces));
       continue;
     }
-    const auto alone = meaning.actions.size() == 1 ? statement : only_command(statement, meaning.actions[i].position);
+    const auto alone = analysis.actions.size() == 1 ? statement : only_command(statement, analysis.actions[i].position);
     if (!alone) return not_taken_apart();
     auto kept = as_it_is(classified.actions[i].classification, *alone);
     if (!kept) return std::unexpected(kept.error());

@@ -22,7 +22,7 @@
 #include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
 #include "migration/schema/types.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy {
@@ -45,7 +45,7 @@ struct Piece {
   bool delayed = false;       // drops what a later piece restores, so it runs as late as it can
   std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
   // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
-  std::optional<Meaning> acts_as;
+  std::optional<Analysis> acts_as;
   std::string down;  // reverts it; empty if the author's down migration does, or nothing is needed
   bool down_outside = false;
   bool down_last = false;  // runs after the author's down migration, not before
@@ -57,7 +57,7 @@ struct Piece {
   // Set by the splitter.
   std::size_t statement = 0;
   std::string sql;
-  Meaning meaning;
+  Analysis analysis;
   Footprint footprint;
   ObjectName replaces_key_of;  // it drops a unique index of this table, and the migration adds an equal key
   std::size_t round = 0;
@@ -72,7 +72,7 @@ class Rewriter {
   // reveal of it, `own` Migration::schema. `staged`: the result has several parts, between which the application
   // writes.
   Rewriter(const SplitOptions& options, const Schema& schema, const Schema& directory, const std::string& own,
-           std::span<const Meaning> migration, bool staged, std::vector<std::string>& notes)
+           std::span<const Analysis> migration, bool staged, std::vector<std::string>& notes)
       : options_(options),
         schema_(schema),
         initial_(schema),
@@ -87,9 +87,9 @@ class Rewriter {
   // After the statements that pieces_of() has seen.
   [[nodiscard]] const Schema& schema() const { return schema_; }
 
-  // REQUIRES: called for each statement in order; `meaning` is an element of `migration`.
+  // REQUIRES: called for each statement in order; `analysis` is an element of `migration`.
   // Errors: as split_migration().
-  Result<std::vector<Piece>> pieces_of(const std::string& statement, const Meaning& meaning,
+  Result<std::vector<Piece>> pieces_of(const std::string& statement, const Analysis& analysis,
                                        const ClassifiedStatement& classified, const std::string& place,
                                        const std::string& file, std::size_t line);
 
@@ -179,7 +179,7 @@ class Rewriter {
   [[nodiscard]] const Added* added_column(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] bool is_partitioned(const ObjectName& table) const;
   [[nodiscard]] bool begins_with(std::string_view keyword) const;
-  [[nodiscard]] Meaning meaning_of(const Action& action) const;  // of one action of the current statement
+  [[nodiscard]] Analysis analysis_of(const Action& action) const;  // of one action of the current statement
   // Whether a later statement has such an action on the table.
   [[nodiscard]] bool any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const;
   void remember(const Action& action, const ClassifiedAction& classified, bool treated);
@@ -189,7 +189,7 @@ class Rewriter {
   const Schema& initial_;  // before the migration
   const Schema& directory_;
   std::string own_;  // empty once the migration has set another search_path
-  std::span<const Meaning> migration_;
+  std::span<const Analysis> migration_;
   bool staged_;
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
@@ -204,7 +204,7 @@ class Rewriter {
 
   // The current statement.
   std::string statement_;
-  const Meaning* meaning_ = nullptr;
+  const Analysis* analysis_ = nullptr;
   TableClause table_clause_;
   std::string place_;
   std::string file_;

@@ -113,7 +113,7 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
                                    " AND attnum > 0 AND NOT attisdropped",
                                "format('(%I) ON %s', attname, " + as_sql_text(table) + ")"));
   Pieces pieces{principal(pre(0, {})), pre(0, view, "DROP VIEW IF EXISTS " + table), pre(0, privileges)};
-  pieces.back().acts_as = meaning_of(action);
+  pieces.back().acts_as = analysis_of(action);
   pieces.push_back(post(0, "DROP VIEW " + table, view + ";\n" + privileges));
   notes_.push_back(place_ +
                    ": the view under the old name forwards reads and writes, but LOCK TABLE, TRUNCATE and COPY ... "
@@ -173,7 +173,7 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
       guarded_block(drop_guard_sql(preconditions, action.new_name, constraint_name(action, action.new_name, "verify")),
                     bridge.remove() + ";\n" + statement_);
   Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, bridge.verification(), std::move(swap));
-  pieces.back().acts_as = meaning_of(action);
+  pieces.back().acts_as = analysis_of(action);
 
   const std::string limits = fmt::format(
       "Until the post-deploy migrations, column {1} is a copy of {0} without its indexes, constraints and default.\n"

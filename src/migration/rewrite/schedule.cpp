@@ -15,10 +15,10 @@ bool must_precede(const Piece& earlier, const Piece& later) {
 // everything that the migration has done to that table.
 bool annotates(const Piece& piece, const Piece& earlier) {
   const bool is_annotation = std::ranges::all_of(
-      piece.meaning.actions, [](const Action& action) { return action.kind == ActionKind::kAlterOther; });
+      piece.analysis.actions, [](const Action& action) { return action.kind == ActionKind::kAlterOther; });
   if (!piece.neutral || !is_annotation) return false;
-  return std::ranges::any_of(piece.meaning.names, [&](const ObjectName& name) {
-    return is_relation(name.kind) && std::ranges::any_of(earlier.meaning.actions, [&](const Action& action) {
+  return std::ranges::any_of(piece.analysis.names, [&](const ObjectName& name) {
+    return is_relation(name.kind) && std::ranges::any_of(earlier.analysis.actions, [&](const Action& action) {
              const bool its_index = name.kind == ObjectKind::kIndex && action.part == name.name;
              return its_index || same_object(action.object, name) || same_object(action.on, name);
            });
@@ -26,13 +26,13 @@ bool annotates(const Piece& piece, const Piece& earlier) {
 }
 
 bool does_to(const Piece& piece, ActionKind kind, const Action& subject) {
-  return std::ranges::any_of(piece.meaning.actions, [&](const Action& action) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
     return action.kind == kind && action.part == subject.part && same_object(action.object, subject.object);
   });
 }
 
 bool changes_rows(const Piece& piece) {
-  return std::ranges::any_of(piece.meaning.actions, [](const Action& action) {
+  return std::ranges::any_of(piece.analysis.actions, [](const Action& action) {
     return action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
            action.kind == ActionKind::kDelete || action.kind == ActionKind::kTruncate;
   });
@@ -47,12 +47,12 @@ bool commute(const Piece& earlier, const Piece& later) {
   const auto restricts = [](const Action& action) {
     return action.kind == ActionKind::kAddConstraint || action.kind == ActionKind::kSetNotNull;
   };
-  return std::ranges::all_of(earlier.meaning.actions,
+  return std::ranges::all_of(earlier.analysis.actions,
                              [&](const Action& action) {
                                return !is_key(action) &&
                                       (restricts(action) || action.kind == ActionKind::kValidateConstraint);
                              }) &&
-         std::ranges::all_of(later.meaning.actions, [&](const Action& action) {
+         std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
            return restricts(action) && action.constraint != ConstraintKind::kPrimaryKey;
          });
 }
@@ -60,14 +60,14 @@ bool commute(const Piece& earlier, const Piece& later) {
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
 bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
   const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
-  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.meaning.actions, [&](const Action& action) {
+  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
     return references(action) || std::ranges::any_of(action.parts, references);
   });
 }
 
 void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
   for (Piece& drop : pieces) {
-    const Action& dropped = drop.meaning.actions.front();
+    const Action& dropped = drop.analysis.actions.front();
     const KnownIndex* index = dropped.kind == ActionKind::kDrop ? before.index(dropped.object) : nullptr;
     if (index == nullptr || !index->unique) continue;
     const auto replaces = [&](const Action& action) {
@@ -75,7 +75,7 @@ void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
              std::ranges::is_permutation(action.columns, index->columns);
     };
     for (const Piece& piece : pieces) {
-      if (std::ranges::any_of(piece.meaning.actions, replaces)) drop.replaces_key_of = index->table;
+      if (std::ranges::any_of(piece.analysis.actions, replaces)) drop.replaces_key_of = index->table;
     }
   }
 }
@@ -84,11 +84,11 @@ void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
 void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
   for (const Piece& swap : pieces) {
     if (!swap.swaps) continue;
-    const Action& column = swap.meaning.actions.front();
+    const Action& column = swap.analysis.actions.front();
     for (Piece& piece : pieces) {
       const bool drops = does_to(piece, ActionKind::kDropDefault, column);
       if (!drops && (&piece < &swap || !does_to(piece, ActionKind::kSetDefault, column))) continue;
-      if (piece.meaning.actions.size() > 1) continue;
+      if (piece.analysis.actions.size() > 1) continue;
       piece.stage = Stage::kPostDeploy;
       piece.neutral = false;
       piece.delayed = &piece < &swap;
@@ -99,8 +99,8 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
 // The table should have the old constraint until it has the new one, and the name is free only after the DROP.
 void keep_drops_with_replacements(std::vector<Piece>& pieces) {
   for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
-    const Action& dropped = drop->meaning.actions.front();
-    if (dropped.kind != ActionKind::kDropConstraint || drop->meaning.actions.size() > 1) continue;
+    const Action& dropped = drop->analysis.actions.front();
+    if (dropped.kind != ActionKind::kDropConstraint || drop->analysis.actions.size() > 1) continue;
     const auto add = std::find_if(drop + 1, pieces.end(), [&](const Piece& piece) {
       return does_to(piece, ActionKind::kAddConstraint, dropped);
     });
@@ -165,7 +165,7 @@ void place_neutral(std::vector<Piece>& pieces) {
 // Creates a new table in the transaction that first uses it. In a separate file it would count as a table in use.
 void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   Piece& made = pieces[index];
-  const Action& action = made.meaning.actions.front();
+  const Action& action = made.analysis.actions.front();
   if (made.outside || action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return;
   std::optional<std::size_t> first;
   for (std::size_t i = index + 1; i < pieces.size(); ++i) {
@@ -229,10 +229,10 @@ bool delay_to_users(std::vector<Piece>& pieces) {
 }  // namespace
 
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
-  for (const Action& made : pieces[index].meaning.actions) {
+  for (const Action& made : pieces[index].analysis.actions) {
     if (made.kind != ActionKind::kCreate && made.kind != ActionKind::kReplace) continue;
     for (std::size_t i = 0; i < index; ++i) {
-      const bool gone = std::ranges::any_of(pieces[i].meaning.actions, [&](const Action& action) {
+      const bool gone = std::ranges::any_of(pieces[i].analysis.actions, [&](const Action& action) {
         const bool goes =
             action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
         return goes && !made.object.name.empty() && same_object(action.object, made.object);
@@ -244,7 +244,7 @@ const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) 
 }
 
 std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before) {
-  const Action& first = earlier.meaning.actions.front();
+  const Action& first = earlier.analysis.actions.front();
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
@@ -253,8 +253,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   const KnownConstraint* dropped =
       first.kind == ActionKind::kDropConstraint ? before.constraint(first.object, first.part) : nullptr;
   if (dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !first.cascade &&
-      earlier.meaning.actions.size() == 1 && later.meaning.actions.size() == 1 &&
-      later.meaning.actions.front().kind == ActionKind::kDropNotNull) {
+      earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
+      later.analysis.actions.front().kind == ActionKind::kDropNotNull) {
     return {};
   }
   return why_in_order(earlier.footprint, later.footprint);
@@ -263,7 +263,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
 bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
   return std::ranges::none_of(pieces, [&](const Piece& other) {
     const bool in_between = other.command > repeat.command && other.stage == Stage::kPreDeploy;
-    return std::ranges::any_of(other.meaning.actions, [&](const Action& action) {
+    return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
       // nextval() names its sequence in a string, which no footprint shows.
       const bool needed = action.object.kind == ObjectKind::kSequence || must_precede(repeat, other);
       return action.temporary || (in_between && takes_away(action) && needed);

@@ -1,6 +1,6 @@
 // schedule.h - decides the stage of pieces that have none of their own, and the transaction in which each piece runs.
 //
-// REQUIRES, for all functions: the pieces are in the order of the migration, with their meanings and footprints. Pure.
+// REQUIRES, for all functions: the pieces are in the order of the migration, with their analyses and footprints. Pure.
 #pragma once
 
 #include <cstddef>

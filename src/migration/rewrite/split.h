@@ -34,7 +34,7 @@ struct SplitOptions {
   std::map<std::string, std::string> defaults;
   StageRules stages;
   // For SQLite, the statements' net effects (SqliteReplay). If empty, the statements are taken literally.
-  std::vector<Meaning> effects;
+  std::vector<Analysis> effects;
   const Schema* catalogue = nullptr;  // the database before the migration, if available
   // The earlier migrations. Their text is needed to recreate a CHECK.
   std::span<const Migration> earlier = {};

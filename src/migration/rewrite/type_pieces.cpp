@@ -56,9 +56,9 @@ std::optional<std::string> Rewriter::written_check(const Action& action, const s
     const auto statements = statements_of(options_.dialect, migration.up);
     if (!statements) continue;
     for (const Statement& statement : *statements) {
-      if (std::ranges::none_of(read_meaning(options_.dialect, statement.text).actions, has_it)) continue;
+      if (std::ranges::none_of(analyze_statement(options_.dialect, statement.text).actions, has_it)) continue;
       for (const std::string& text : checks_of(statement.text)) {
-        if (has_it(read_meaning(options_.dialect, "ALTER TABLE t ADD " + text).actions.front())) return text;
+        if (has_it(analyze_statement(options_.dialect, "ALTER TABLE t ADD " + text).actions.front())) return text;
       }
     }
   }
@@ -188,7 +188,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   const bool rows_change = any_later(action.object, [](const Action& later) {
     return later.kind == ActionKind::kUpdate || later.kind == ActionKind::kDelete;
   });
-  const bool not_null = preconditions.not_null || std::ranges::any_of(meaning_->actions, sets_not_null) ||
+  const bool not_null = preconditions.not_null || std::ranges::any_of(analysis_->actions, sets_not_null) ||
                         (!rows_change && any_later(action.object, sets_not_null));
   if (not_null) swapped_not_null_.insert(apart_key(action.object, action.part));
   const Validation verification = bridge.verification(not_null ? bridge.column + " IS NOT NULL" : "");
@@ -210,7 +210,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, std::move(swap));
   Piece& last = pieces.back();
   last.swaps = true;
-  last.acts_as = meaning_of(action);
+  last.acts_as = analysis_of(action);
   // The original statement converts the rows as they are at this point of the migration: an earlier UPDATE may remove
   // values that do not convert, and a later one may change the other columns that USING reads.
   Action reads;

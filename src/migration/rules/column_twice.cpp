@@ -25,7 +25,7 @@ void check_column_twice(const Action& action, const Subject& subject, Report& re
     }
   }
   if (action.kind != ActionKind::kAddColumn || action.if_exists) return;
-  const std::vector<Action>& same = subject.meanings[subject.index].actions;
+  const std::vector<Action>& same = subject.analyses[subject.index].actions;
   const Action* first = subject.done.find(ActionKind::kAddColumn, action.object, action.part);
   const bool before = first != nullptr && !std::less<>()(first, same.data()) && std::less<>()(first, &action);
   if (before) refused(action);

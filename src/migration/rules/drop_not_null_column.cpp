@@ -10,9 +10,9 @@ namespace {
 // it.
 bool another_takes_its_name(const Action& dropped, const Subject& subject) {
   constexpr std::size_t kNear = 8;  // statements
-  const auto near = subject.meanings.subspan(subject.index, std::min(kNear, subject.meanings.size() - subject.index));
-  return std::ranges::any_of(near, [&](const Meaning& meaning) {
-    return std::ranges::any_of(meaning.actions, [&](const Action& one) {
+  const auto near = subject.analyses.subspan(subject.index, std::min(kNear, subject.analyses.size() - subject.index));
+  return std::ranges::any_of(near, [&](const Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, [&](const Action& one) {
       return one.kind == ActionKind::kRename && one.detail == ActionDetail::kColumn && one.new_name == dropped.part &&
              same_object(one.object, dropped.object);
     });

@@ -10,7 +10,7 @@ namespace {
 void check_enum_value_in_use(const Action& action, const Subject& subject, Report& report) {
   const auto& added = subject.enum_values;
   if (added.empty() || !subject.in_transaction || action.kind == ActionKind::kAddEnumValue ||
-      &action != &subject.meanings[subject.index].actions.front())
+      &action != &subject.analyses[subject.index].actions.front())
     return;
   Lexer lexer(subject.dialect, subject.statement().text);
   while (const auto token = lexer.next_visible()) {

@@ -18,9 +18,9 @@
 #include "migration/sql/clauses.h"
 #include "migration/sql/hidden_characters.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meanings.h"
 #include "migration/sql/place_counter.h"
 #include "migration/sql/readers.h"
+#include "migration/sql/script_analysis.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/transaction.h"
 
@@ -69,11 +69,11 @@ struct Knowledge {
     if (database) database->assume_anything();
   }
   // The effects of the statements.
-  std::vector<Meaning> read(Dialect dialect, const std::vector<Statement>& statements, std::string_view own) const {
-    std::vector<Meaning> meanings = read_meanings(dialect, statements);
-    if (sqlite != nullptr) meanings = sqlite->effect(statements, std::move(meanings));
-    qualify(dialect, meanings, directory, own);
-    return meanings;
+  std::vector<Analysis> read(Dialect dialect, const std::vector<Statement>& statements, std::string_view own) const {
+    std::vector<Analysis> analyses = analyze_statements(dialect, statements);
+    if (sqlite != nullptr) analyses = sqlite->effect(statements, std::move(analyses));
+    qualify(dialect, analyses, directory, own);
+    return analyses;
   }
 };
 
@@ -103,18 +103,18 @@ class File {
     }
     if (migration_.repeatable) known_.directory.assume_anything();  // an earlier version may have created anything
     statements_ = std::move(*split);
-    meanings_ = known_.read(options_.dialect, statements_, migration_.schema);
+    analyses_ = known_.read(options_.dialect, statements_, migration_.schema);
     report_.statements += statements_.size();
     read_ignores();
 
     Done done;
-    const Given given(meanings_);
+    const Given given(analyses_);
     const bool as_written = runs_as_written();
     Subject subject{.dialect = options_.dialect,
                     .server = options_.server,
                     .script = script,
                     .statements = statements_,
-                    .meanings = meanings_,
+                    .analyses = analyses_,
                     .index = 0,
                     .in_transaction = !as_written,
                     .as_written = as_written,
@@ -129,8 +129,8 @@ class File {
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
                                 const ClassifiedAction& said) {
       for (; begun <= index; ++begun) {
-        if (begun > 0) note_enum_values(meanings_[begun - 1], subject);
-        done.note(meanings_[begun]);
+        if (begun > 0) note_enum_values(analyses_[begun - 1], subject);
+        done.note(analyses_[begun]);
         if (!subject.in_transaction) end_transaction(subject);  // each statement is one
       }
       subject.index = index;
@@ -138,7 +138,7 @@ class File {
       if (action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback) done.end_transaction();
     };
     const auto classify_with = [&](const Witness& seen) {
-      return classify(meanings_, as_written, options_.stages.new_constraint, known_.directory, seen);
+      return classify(analyses_, as_written, options_.stages.new_constraint, known_.directory, seen);
     };
     classified_ = classify_with(known_.database ? Witness() : witness);
     const std::optional<Stage> stage = decide();
@@ -162,8 +162,8 @@ class File {
  private:
   // Applies the statements to the rules' own schema. Their classification comes from the directory's schema.
   void happen(Schema& schema, const Witness& witness) const {
-    for (std::size_t i = 0; i < meanings_.size(); ++i) {
-      for (const Action* action : in_order(meanings_[i])) {
+    for (std::size_t i = 0; i < analyses_.size(); ++i) {
+      for (const Action* action : in_order(analyses_[i])) {
         const auto* body = action->kind == ActionKind::kOpaque ? schema.body_of(action->object) : nullptr;
         if (body == nullptr) {
           witness(*action, *action, i, classified(*action, i));
@@ -194,15 +194,15 @@ class File {
   [[nodiscard]] bool runs_as_written() const {
     const Script& script = migration_.up;
     const bool begins = std::ranges::any_of(
-        meanings_, [](const Meaning& meaning) { return meaning.actions.front().kind == ActionKind::kBegin; });
+        analyses_, [](const Analysis& analysis) { return analysis.actions.front().kind == ActionKind::kBegin; });
     if (script.no_transaction || !begins) return script.no_transaction;
-    const auto mode = transaction_mode(options_.dialect, script, statements_, meanings_);
+    const auto mode = transaction_mode(options_.dialect, script, statements_, analyses_);
     return mode && !mode->atomic;
   }
 
-  static void note_enum_values(const Meaning& meaning, Subject& subject) {
+  static void note_enum_values(const Analysis& analysis, Subject& subject) {
     constexpr int kTakesThoseOfNewTypes = 17;
-    for (const Action& action : meaning.actions) {
+    for (const Action& action : analysis.actions) {
       if (action.kind != ActionKind::kAddEnumValue) continue;
       if (subject.server >= kTakesThoseOfNewTypes && subject.is_new(action.object)) continue;
       subject.enum_values.push_back(action.part);
@@ -301,12 +301,12 @@ class File {
 
   std::optional<Stage> decide() {
     StageDecision decision =
-        decide_stage(migration_, migration_.up, statements_, meanings_, classified_, options_.stages);
+        decide_stage(migration_, migration_.up, statements_, analyses_, classified_, options_.stages);
     const bool old = decision.source == StageSource::kBeforeStages;
     if (old) {  // infer the stage anyway, but do not report an ambiguity
       StageRules rules = options_.stages;
       rules.after.clear();
-      decision = decide_stage(migration_, migration_.up, statements_, meanings_, classified_, rules);
+      decision = decide_stage(migration_, migration_.up, statements_, analyses_, classified_, rules);
     }
     if (!decision.question) {
       if (decision.source == StageSource::kNoStatements) return Stage::kPreDeploy;
@@ -324,9 +324,9 @@ class File {
       const auto found = metadata.find(side);
       if (found == metadata.end()) continue;
       for (std::size_t i = 0; i < statements_.size(); ++i) {
-        const Place at_fault = place_in(statements_[i], meanings_[i].stopped_at);
+        const Place at_fault = place_in(statements_[i], analyses_[i].stopped_at);
         if (at(migration_.up.path, at_fault) != found->second) continue;
-        if (meanings_[i].actions.front().kind == ActionKind::kUnknown)
+        if (analyses_[i].actions.front().kind == ActionKind::kUnknown)
           return std::nullopt;  // reported by not-understood
         set_place(finding, i, 0);
         keep(std::move(finding), &ignores_[i]);
@@ -339,7 +339,7 @@ class File {
 
   // The action's classification from the stage decision.
   [[nodiscard]] const ClassifiedAction& classified(const Action& action, std::size_t index) const {
-    return classified_[index].actions[static_cast<std::size_t>(&action - meanings_[index].actions.data())];
+    return classified_[index].actions[static_cast<std::size_t>(&action - analyses_[index].actions.data())];
   }
 
   // A helper that the migration creates and drops, or DROP ... IF EXISTS before the first CREATE of an object.
@@ -414,7 +414,7 @@ class File {
       subject.in_transaction = !subject.as_written;
       end_transaction(subject);
     }
-    if (!subject.in_transaction && meanings_[subject.index].in_transaction == InTransaction::kRefused)
+    if (!subject.in_transaction && analyses_[subject.index].in_transaction == InTransaction::kRefused)
       return;  // it commits
     if (!is_new) hold(lock_of(action, subject.server), table, subject);
     hold_others(action, subject);
@@ -463,7 +463,7 @@ class File {
     }
     Finding finding = make(rule, entry.message, entry.safe);
     const std::size_t offset =
-        action.kind == ActionKind::kUnknown ? meanings_[index].stopped_at : passed(index).clauses.begin_of(action);
+        action.kind == ActionKind::kUnknown ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     set_place(finding, index, std::min(offset, statements_[index].text.size()));
     keep(std::move(finding), &ignores_[index]);
   }
@@ -547,7 +547,7 @@ class File {
   const std::vector<const Rule*>& rules_;
   const std::map<const Rule*, Severity>& severities_;
   std::vector<Statement> statements_;
-  std::vector<Meaning> meanings_;
+  std::vector<Analysis> analyses_;
   std::vector<ClassifiedStatement> classified_;
   std::vector<std::vector<Ignore>> ignores_;  // by statement
   std::vector<Ignore> file_ignores_;
@@ -574,9 +574,10 @@ void replay(const Migration& migration, const LintOptions& options, Knowledge& k
   known.directory.begin_migration();
   if (known.database) known.database->begin_migration();
   if (!statements) return known.assume_anything();
-  for (const Meaning& meaning : known.read(options.dialect, *statements, migration.schema)) {
-    known.directory.apply(meaning);
-    if (known.database && options.catalogue == nullptr) known.database->apply(meaning);  // the catalog has them already
+  for (const Analysis& analysis : known.read(options.dialect, *statements, migration.schema)) {
+    known.directory.apply(analysis);
+    if (known.database && options.catalogue == nullptr)
+      known.database->apply(analysis);  // the catalog has them already
   }
 }
 

@@ -118,8 +118,8 @@ std::string Done::key(ActionKind kind, const ObjectName& object, std::string_vie
   return key += part;
 }
 
-void Done::note(const Meaning& meaning) {
-  for (const Action& action : meaning.actions) {
+void Done::note(const Analysis& analysis) {
+  for (const Action& action : analysis.actions) {
     const bool asked =
         !action.part.empty() || action.kind == ActionKind::kDrop || (action.reads_rows && action.found_by.empty());
     if (!asked) continue;

@@ -6,7 +6,7 @@ namespace {
 
 void check_no_way_back(const Action& action, const Subject& subject, Report& report) {
   if (subject.has_down || !subject.others_have_down || subject.index != 0 ||
-      &action != &subject.meanings[0].actions.front())
+      &action != &subject.analyses[0].actions.front())
     return;
   report.add("has no down migration, unlike others in this directory");
 }

@@ -5,12 +5,12 @@ namespace syzygy {
 namespace {
 
 void check_not_in_transaction(const Action& action, const Subject& subject, Report& report) {
-  if (!subject.in_transaction || &action != &subject.meanings[subject.index].actions.front()) return;
-  const Meaning& meaning = subject.meanings[subject.index];
-  if (meaning.in_transaction == InTransaction::kAllowed) return;
-  report.add(meaning.transaction_note + (meaning.in_transaction == InTransaction::kRefused
-                                             ? " cannot run in a transaction, but this migration runs in one"
-                                             : " has no effect in a transaction, but this migration runs in one"),
+  if (!subject.in_transaction || &action != &subject.analyses[subject.index].actions.front()) return;
+  const Analysis& analysis = subject.analyses[subject.index];
+  if (analysis.in_transaction == InTransaction::kAllowed) return;
+  report.add(analysis.transaction_note + (analysis.in_transaction == InTransaction::kRefused
+                                              ? " cannot run in a transaction, but this migration runs in one"
+                                              : " has no effect in a transaction, but this migration runs in one"),
              "-- syzygy:no-transaction\n-- and this statement alone in the file");
 }
 

@@ -13,13 +13,13 @@ std::string key(ObjectKind kind, const ObjectName& object) {
 
 }  // namespace
 
-Given::Given(std::span<const Meaning> migration) {
+Given::Given(std::span<const Analysis> migration) {
   // Only needed if something is dropped, renamed or moved, possibly in a body.
   const auto goes = [](const Action& action) {
     return action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename ||
            action.kind == ActionKind::kSetSchema || action.kind == ActionKind::kOpaque;
   };
-  if (std::ranges::none_of(migration, [&](const Meaning& one) { return std::ranges::any_of(one.actions, goes); })) {
+  if (std::ranges::none_of(migration, [&](const Analysis& one) { return std::ranges::any_of(one.actions, goes); })) {
     return;
   }
   for (std::size_t i = 0; i < migration.size(); ++i) {

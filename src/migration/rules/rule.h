@@ -18,7 +18,7 @@
 #include "base/plan.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -87,7 +87,7 @@ enum class When : std::uint8_t {
 // The actions of a migration so far, by object and part.
 class Done {
  public:
-  void note(const Meaning& meaning);
+  void note(const Analysis& analysis);
   // The first action of `kind` on that part of the object; nullptr if none. Without a part, only drops and row copies
   // are recorded.
   [[nodiscard]] const Action* find(ActionKind kind, const ObjectName& object, std::string_view part) const;
@@ -104,7 +104,7 @@ class Done {
 // The names that a migration assigns with CREATE or RENAME, and in which statements.
 class Given {
  public:
-  explicit Given(std::span<const Meaning> migration);
+  explicit Given(std::span<const Analysis> migration);
   // Whether a later statement assigns the name to an object of that kind. A table can also replace a view.
   [[nodiscard]] bool behind(std::size_t statement, const ObjectName& object) const;
 
@@ -118,7 +118,7 @@ struct Subject {
   int server = 15;  // PostgreSQL's major version, assumed where there is no connection
   const Script& script;
   std::span<const Statement> statements;
-  std::span<const Meaning> meanings;
+  std::span<const Analysis> analyses;
   std::size_t index;  // of the statement
   bool in_transaction = true;
   bool as_written = false;  // the file has its own transactions, or is marked no-transaction

@@ -9,17 +9,17 @@ namespace {
 // An unknown constraint that is validated shortly before and dropped shortly after is assumed to prove NOT NULL.
 bool is_proved_by_another(const Action& action, const Subject& subject) {
   constexpr std::size_t kNear = 8;  // statements
-  const std::span<const Meaning> all = subject.meanings;
+  const std::span<const Analysis> all = subject.analyses;
   const std::size_t first = subject.index - std::min(subject.index, kNear);
-  const auto does = [&](ActionKind kind, std::span<const Meaning> there, std::string_view constraint) {
-    return std::ranges::any_of(there, [&](const Meaning& meaning) {
-      return std::ranges::any_of(meaning.actions, [&](const Action& one) {
+  const auto does = [&](ActionKind kind, std::span<const Analysis> there, std::string_view constraint) {
+    return std::ranges::any_of(there, [&](const Analysis& analysis) {
+      return std::ranges::any_of(analysis.actions, [&](const Action& one) {
         return one.kind == kind && one.part == constraint && same_object(one.object, action.object);
       });
     });
   };
-  return std::ranges::any_of(all.subspan(first, subject.index - first), [&](const Meaning& meaning) {
-    return std::ranges::any_of(meaning.actions, [&](const Action& one) {
+  return std::ranges::any_of(all.subspan(first, subject.index - first), [&](const Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, [&](const Action& one) {
       return one.kind == ActionKind::kValidateConstraint && same_object(one.object, action.object) &&
              subject.schema.constraint(one.object, one.part) == nullptr &&
              does(ActionKind::kDropConstraint, all.subspan(subject.index, std::min(kNear, all.size() - subject.index)),

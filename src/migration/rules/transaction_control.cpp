@@ -8,12 +8,12 @@ void check_transaction_control(const Action& action, const Subject& subject, Rep
   const bool controls =
       action.kind == ActionKind::kBegin || action.kind == ActionKind::kCommit || action.kind == ActionKind::kRollback;
   if (!controls || subject.as_written) return;
-  const auto wraps = [](const Meaning& meaning, ActionKind kind) {
-    return meaning.plain_wrapper && meaning.actions.front().kind == kind;
+  const auto wraps = [](const Analysis& analysis, ActionKind kind) {
+    return analysis.plain_wrapper && analysis.actions.front().kind == kind;
   };
-  const std::size_t last = subject.meanings.size() - 1;
-  const bool wrapped = last > 0 && wraps(subject.meanings.front(), ActionKind::kBegin) &&
-                       wraps(subject.meanings.back(), ActionKind::kCommit);
+  const std::size_t last = subject.analyses.size() - 1;
+  const bool wrapped = last > 0 && wraps(subject.analyses.front(), ActionKind::kBegin) &&
+                       wraps(subject.analyses.back(), ActionKind::kCommit);
   if (wrapped && (subject.index == 0 || subject.index == last)) return;
   report.add(describe_detail(action) + " in a migration that runs in one transaction");
 }

@@ -15,7 +15,7 @@ DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
 // Whether every function in the statement is stable or immutable, according to pg_proc or its own definition.
 bool calls_only_stable(const Subject& subject) {
   bool own = false;
-  for (const ObjectName& name : subject.meanings[subject.index].names) {
+  for (const ObjectName& name : subject.analyses[subject.index].names) {
     if (name.kind != ObjectKind::kFunction) continue;
     const bool stable = subject.schema.is_stable(name);
     if (!stable && volatility_of(name.name).value_or(Volatility::kVolatile) == Volatility::kVolatile) return false;

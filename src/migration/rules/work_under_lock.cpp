@@ -20,7 +20,7 @@ bool reads_much(const Action& action, const Subject& subject) {
         std::ranges::count(action.columns, "where") > 0 && subject.schema.finds_one(action.object, action.columns);
     return !keyed && is_large(action.object);
   }
-  return std::ranges::any_of(subject.meanings[subject.index].names, [&](const ObjectName& name) {
+  return std::ranges::any_of(subject.analyses[subject.index].names, [&](const ObjectName& name) {
     if (!of_itself && same_object(name, action.object)) return false;
     const auto* const below =
         subject.schema.kind_of(name) == ObjectKind::kView ? subject.schema.read_by(name) : nullptr;

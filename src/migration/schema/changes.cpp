@@ -74,8 +74,8 @@ void Schema::note_type(const std::string& key, const KnownColumn& column) {
   if (!type.name.empty() && !is_servers_own(type.name)) typed_[type.name].emplace_back(key, column.name);
 }
 
-void Schema::apply(const Meaning& meaning) {
-  for (const Action* action : in_order(meaning)) {
+void Schema::apply(const Analysis& analysis) {
+  for (const Action* action : in_order(analysis)) {
     const auto* const body = action->kind == ActionKind::kOpaque ? body_of(action->object) : nullptr;
     if (body == nullptr) {
       apply(*action);
@@ -83,18 +83,18 @@ void Schema::apply(const Meaning& meaning) {
       for (const Action& inner : std::vector(*body)) apply(inner);  // copied: it may redefine the routine
     }
   }
-  note_readers(meaning);
+  note_readers(analysis);
 }
 
-void Schema::note_readers(const Meaning& meaning) {
-  if (meaning.actions.size() != 1) return;
-  const ObjectName& view = meaning.actions.front().object;
+void Schema::note_readers(const Analysis& analysis) {
+  if (analysis.actions.size() != 1) return;
+  const ObjectName& view = analysis.actions.front().object;
   if (view.kind != ObjectKind::kView && view.kind != ObjectKind::kMaterializedView) return;
-  const ActionKind kind = meaning.actions.front().kind;
+  const ActionKind kind = analysis.actions.front().kind;
   const auto known = objects_.find(key_of(view));
   if ((kind != ActionKind::kCreate && kind != ActionKind::kReplace) || known == objects_.end()) return;
   known->second.reads.clear();
-  for (const ObjectName& name : meaning.names) {
+  for (const ObjectName& name : analysis.names) {
     if (is_relation(name.kind) && !same_object(name, view)) known->second.reads.push_back(name);
   }
 }

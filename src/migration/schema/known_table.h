@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 

@@ -1,27 +1,27 @@
 #include "migration/schema/replay.h"
 
 #include "migration/schema/search_path.h"
-#include "migration/sql/meanings.h"
+#include "migration/sql/script_analysis.h"
 
 namespace syzygy {
 
-std::vector<Meaning> meanings_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
-                                 std::string_view own) {
-  std::vector<Meaning> meanings = read_meanings(dialect, statements);
-  qualify(dialect, meanings, before, own);
-  return meanings;
+std::vector<Analysis> analyses_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
+                                  std::string_view own) {
+  std::vector<Analysis> analyses = analyze_statements(dialect, statements);
+  qualify(dialect, analyses, before, own);
+  return analyses;
 }
 
-std::vector<Meaning> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
-                            std::string_view own) {
+std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
+                             std::string_view own) {
   schema.begin_migration();
   if (!statements) {
     schema.assume_anything();
     return {};
   }
-  std::vector<Meaning> meanings = meanings_of(dialect, *statements, schema, own);
-  for (const Meaning& meaning : meanings) schema.apply(meaning);
-  return meanings;
+  std::vector<Analysis> analyses = analyses_of(dialect, *statements, schema, own);
+  for (const Analysis& analysis : analyses) schema.apply(analysis);
+  return analyses;
 }
 
 }  // namespace syzygy

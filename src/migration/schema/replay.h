@@ -6,20 +6,20 @@
 
 #include "base/result.h"
 #include "migration/schema/schema.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
 
-// One meaning per statement, with names qualified. `before` is the schema before the migration; `own` is
+// One analysis per statement, with names qualified. `before` is the schema before the migration; `own` is
 // Migration::schema.
-std::vector<Meaning> meanings_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
-                                 std::string_view own = {});
+std::vector<Analysis> analyses_of(Dialect dialect, const std::vector<Statement>& statements, const Schema& before,
+                                  std::string_view own = {});
 
-// Applies a migration to the schema and returns its meanings, with names qualified. An unreadable migration may have
+// Applies a migration to the schema and returns its analyses, with names qualified. An unreadable migration may have
 // done anything and returns nothing; its error is reported when it is applied.
-std::vector<Meaning> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
-                            std::string_view own = {});
+std::vector<Analysis> replay(Dialect dialect, const Result<std::vector<Statement>>& statements, Schema& schema,
+                             std::string_view own = {});
 
 }  // namespace syzygy

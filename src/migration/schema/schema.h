@@ -19,7 +19,7 @@
 #include "base/plan.h"
 #include "migration/schema/known_table.h"
 #include "migration/schema/names.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 
@@ -36,10 +36,10 @@ class Schema {
   // Starts a migration. Its objects count as new until a migration of another plan or stage starts. Migrations with the
   // same `plan` are applied together; `stage` is nullopt if ambiguous.
   void begin_migration(std::size_t plan = 0, std::optional<Stage> stage = std::nullopt);
-  void apply(const Meaning& meaning);
+  void apply(const Analysis& analysis);
   // Call apply() for each action in_order(), then note_readers() for the statement.
   void apply(const Action& action);
-  void note_readers(const Meaning& meaning);
+  void note_readers(const Analysis& analysis);
 
   // Adds objects from the catalog. Never replaces what apply() recorded.
   void add(KnownTable table);

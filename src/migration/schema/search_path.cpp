@@ -15,9 +15,9 @@ class Path {
  public:
   Path(const Schema& before, std::string_view own) : before_(before), own_(own) { begin(); }
 
-  void qualify(Meaning& meaning) {
-    for (Action& action : meaning.actions) qualify(action);
-    for (ObjectName& name : meaning.names) look_for(name);
+  void qualify(Analysis& analysis) {
+    for (Action& action : analysis.actions) qualify(action);
+    for (ObjectName& name : analysis.names) look_for(name);
   }
 
  private:
@@ -139,20 +139,20 @@ class OwnCalls {
  public:
   explicit OwnCalls(const Schema& before) : before_(before) {}
 
-  void add_to(Meaning& meaning) {
-    for (const Action& action : meaning.actions) {
+  void add_to(Analysis& analysis) {
+    for (const Action& action : analysis.actions) {
       const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
       if (creates && action.object.kind == ObjectKind::kFunction) made_.emplace(key_of(action.object), &action);
     }
-    if (!std::ranges::all_of(meaning.actions, writes_rows)) return;
-    for (const ObjectName& name : meaning.names) {
+    if (!std::ranges::all_of(analysis.actions, writes_rows)) return;
+    for (const ObjectName& name : analysis.names) {
       looked_ = 0;
       if (name.kind != ObjectKind::kFunction || !may_change(name)) continue;
       Action call;
       call.kind = ActionKind::kOpaque;
       call.object = name;
       call.detail = ActionDetail::kCallsFunction;
-      meaning.actions.push_back(std::move(call));
+      analysis.actions.push_back(std::move(call));
     }
   }
 
@@ -197,25 +197,25 @@ void rename_schemas(ObjectName& name) {
 
 }  // namespace
 
-void qualify(Dialect dialect, std::vector<Meaning>& migration, const Schema& before, std::string_view own) {
+void qualify(Dialect dialect, std::vector<Analysis>& migration, const Schema& before, std::string_view own) {
   if (dialect == Dialect::kSqlite) {
-    for (Meaning& meaning : migration) {
-      for (Action& action : meaning.actions) {
+    for (Analysis& analysis : migration) {
+      for (Action& action : analysis.actions) {
         for (ObjectName* name : {&action.object, &action.on, &action.other}) rename_schemas(*name);
       }
     }
   }
   if (own == "public") own = {};
-  const bool needed = !own.empty() || std::ranges::any_of(migration, [](const Meaning& meaning) {
-    return std::ranges::any_of(meaning.actions, [](const Action& action) {
+  const bool needed = !own.empty() || std::ranges::any_of(migration, [](const Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, [](const Action& action) {
       return action.temporary || (action.kind == ActionKind::kSession && action.setting == "search_path");
     });
   });
   Path path(before, own);
   OwnCalls calls(before);
-  for (Meaning& meaning : migration) {
-    if (needed) path.qualify(meaning);
-    calls.add_to(meaning);
+  for (Analysis& analysis : migration) {
+    if (needed) path.qualify(analysis);
+    calls.add_to(analysis);
   }
 }
 

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "migration/schema/schema.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/meaning.h"
 
 namespace syzygy {
 
 // `before` is the schema before the migration; `own` is Migration::schema.
-void qualify(Dialect dialect, std::vector<Meaning>& migration, const Schema& before, std::string_view own = {});
+void qualify(Dialect dialect, std::vector<Analysis>& migration, const Schema& before, std::string_view own = {});
 
 }  // namespace syzygy

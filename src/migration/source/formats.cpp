@@ -6,8 +6,8 @@
 #include "base/name.h"
 #include "base/sha384.h"
 #include "migration/source/markers.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -170,7 +170,7 @@ bool only_outside_transaction(Dialect dialect, const Script& script) {
   const auto statements = split_statements(dialect, script.text, script.path, script.first_line);
   if (!statements || statements->empty()) return false;
   return std::ranges::all_of(*statements, [&](const Statement& statement) {
-    return read_meaning(dialect, statement.text).in_transaction == InTransaction::kRefused;
+    return analyze_statement(dialect, statement.text).in_transaction == InTransaction::kRefused;
   });
 }
 

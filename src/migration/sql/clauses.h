@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meaning.h"
 
 namespace syzygy {
 

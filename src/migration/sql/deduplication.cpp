@@ -95,13 +95,13 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
       continue;
     }
     const auto index = static_cast<std::uint32_t>(read.statements.size());
-    read.meanings.push_back(read_meaning(dialect, statement.text));
+    read.analyses.push_back(analyze_statement(dialect, statement.text));
     read.times.push_back(1);
     read.which_.push_back(index);
     read.statements.push_back(std::move(statement));
     if (shape.empty()) {
       told.clear();  // the same text may mean something else from here on
-      adds_values = adds_values || std::ranges::any_of(read.meanings.back().actions, [](const Action& action) {
+      adds_values = adds_values || std::ranges::any_of(read.analyses.back().actions, [](const Action& action) {
                       return action.kind == ActionKind::kAddEnumValue;
                     });
       continue;
@@ -114,16 +114,16 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
   return read;
 }
 
-std::pair<std::vector<Statement>, std::vector<Meaning>> ReadStatements::whole() && {
-  if (others_.empty()) return {std::move(statements), std::move(meanings)};
+std::pair<std::vector<Statement>, std::vector<Analysis>> ReadStatements::whole() && {
+  if (others_.empty()) return {std::move(statements), std::move(analyses)};
   std::vector<Statement> script;
-  std::vector<Meaning> known(which_.size());
+  std::vector<Analysis> known(which_.size());
   script.reserve(which_.size());
   std::size_t next = 0;  // among the kept statements
   std::size_t other = 0;
   for (const std::uint32_t who : which_) {
     if (who == next) {
-      known[script.size()] = std::move(meanings[next]);
+      known[script.size()] = std::move(analyses[next]);
       script.push_back(std::move(statements[next++]));
     } else {
       script.push_back(std::move(others_[other++]));

@@ -1,8 +1,8 @@
 // deduplication.h - analyses a script without analysing every one of its similar statements.
 //
 // A dump can repeat INSERT INTO t VALUES (...) a million times. Statements that differ only in plain literals have the
-// same meaning until something other than data changes. So a meaning (about a kilobyte) is kept only for the first few
-// statements of each shape, and the others keep only their text. Pure.
+// same analysis until something other than data changes. So an analysis (about a kilobyte) is kept only for the first
+// few statements of each shape, and the others keep only their text. Pure.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/meaning.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -24,12 +24,12 @@ struct ReadStatements {
   static constexpr std::size_t kKeptMax = 5;
 
   std::vector<Statement> statements;  // the kept statements, in order
-  std::vector<Meaning> meanings;      // theirs
+  std::vector<Analysis> analyses;     // theirs
   std::vector<std::size_t> times;     // how many statements each one represents
 
-  // Returns the whole script in order, with a meaning per statement. Those of deduplicated statements have no actions.
-  // Consumes this object.
-  std::pair<std::vector<Statement>, std::vector<Meaning>> whole() &&;
+  // Returns the whole script in order, with an analysis per statement. Those of deduplicated statements have no
+  // actions. Consumes this object.
+  std::pair<std::vector<Statement>, std::vector<Analysis>> whole() &&;
 
  private:
   friend ReadStatements read_statements(Dialect, std::vector<Statement>, const std::function<bool()>&);
@@ -41,8 +41,8 @@ struct ReadStatements {
 ReadStatements read_statements(
     Dialect dialect, std::vector<Statement> script, const std::function<bool()>& stop = [] { return false; });
 
-// The statement without its literals, if its meaning cannot depend on them (INSERT with VALUES, simple UPDATE and
-// DELETE); otherwise empty. Statements of the same shape have the same meaning.
+// The statement without its literals, if its analysis cannot depend on them (INSERT with VALUES, simple UPDATE and
+// DELETE); otherwise empty. Statements of the same shape have the same analysis.
 std::string shape_of(Dialect dialect, std::string_view statement);
 
 }  // namespace syzygy

@@ -1,7 +1,7 @@
 // The text of each ActionDetail that appears in messages.
 #include <pg_query.h>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 

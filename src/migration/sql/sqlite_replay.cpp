@@ -395,13 +395,13 @@ std::size_t SqliteReplay::tables_read() const { return state_->tables_read; }
 
 std::size_t SqliteReplay::held_most() const { return state_->held_most; }
 
-std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements, std::vector<Meaning> meanings) {
+std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements, std::vector<Analysis> analyses) {
   // A rebuilt table exists before and after, but was dropped or renamed in between.
   const auto is_table = [](const ObjectName& object) { return object.kind == ObjectKind::kTable; };
   std::set<std::string> named;
   std::set<std::string> rebuilt;
-  for (const Meaning& meaning : meanings) {
-    const Action& action = meaning.actions.front();
+  for (const Analysis& analysis : analyses) {
+    const Action& action = analysis.actions.front();
     if (!is_table(action.object)) continue;
     named.insert(small(action.object.name));
     if (!action.part.empty()) continue;
@@ -413,26 +413,26 @@ std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements,
   const Tables before = rebuilt.empty() ? Tables{} : state_->tables(named);
   bool sound = true;
   for (std::size_t i = 0; i < statements.size(); ++i) {
-    if (state_->quit.stop_requested()) return meanings;
-    const Action& action = meanings[i].actions.front();
+    if (state_->quit.stop_requested()) return analyses;
+    const Action& action = analyses[i].actions.front();
     const ActionKind kind = action.kind;
     // There are no rows or transactions; only schema statements are run.
     const bool makes_schema = kind == ActionKind::kCreate || kind == ActionKind::kDrop || kind == ActionKind::kRename ||
                               kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
     if (makes_schema && !state_->replay(statements[i], action)) sound = false;
   }
-  if (!sound || rebuilt.empty()) return meanings;
+  if (!sound || rebuilt.empty()) return analyses;
   const Tables after = state_->tables(named);
   std::erase_if(rebuilt, [&](const std::string& name) { return !before.contains(name) || !after.contains(name); });
-  if (rebuilt.empty()) return meanings;
+  if (rebuilt.empty()) return analyses;
 
   std::set<std::string> told;
-  for (Meaning& meaning : meanings) {
-    Action& action = meaning.actions.front();
+  for (Analysis& analysis : analyses) {
+    Action& action = analysis.actions.front();
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
     if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
         rebuilt.contains(small(action.on.name))) {
-      meaning.actions = {nothing()};
+      analysis.actions = {nothing()};
       continue;
     }
     if (!is_table(action.object)) continue;
@@ -443,12 +443,12 @@ std::vector<Meaning> SqliteReplay::effect(std::span<const Statement> statements,
     const bool fills = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate;
     if (!goes && !fills && action.kind != ActionKind::kCreate) continue;
     if (goes && rebuilt.contains(name) && told.insert(name).second) {
-      meaning.actions = difference(action.object, before.at(name), after.at(name));
+      analysis.actions = difference(action.object, before.at(name), after.at(name));
     } else {
-      meaning.actions = {nothing()};
+      analysis.actions = {nothing()};
     }
   }
-  return meanings;
+  return analyses;
 }
 
 }  // namespace syzygy

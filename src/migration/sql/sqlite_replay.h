@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -28,8 +28,8 @@ class SqliteReplay {
   SqliteReplay& operator=(const SqliteReplay&) = delete;
 
   // Replays one migration and returns its net effects. If a statement cannot be replayed (a missing module), returns
-  // `meanings` unchanged. REQUIRES: one meaning per statement, without bodies.
-  std::vector<Meaning> effect(std::span<const Statement> statements, std::vector<Meaning> meanings);
+  // `analyses` unchanged. REQUIRES: one analysis per statement, without bodies.
+  std::vector<Analysis> effect(std::span<const Statement> statements, std::vector<Analysis> analyses);
 
   // The tables after the migrations replayed so far.
   struct Column {

@@ -129,17 +129,17 @@ class Sum {
 
 class Classifier {
  public:
-  Classifier(const std::vector<Meaning>& migration, bool no_transaction, Stage new_constraint, Schema& schema,
+  Classifier(const std::vector<Analysis>& migration, bool no_transaction, Stage new_constraint, Schema& schema,
              const Witness& witness)
       : lookahead_(migration, no_transaction), new_constraint_(new_constraint), schema_(schema), witness_(witness) {}
 
-  ClassifiedStatement next(const Meaning& meaning) {
+  ClassifiedStatement next(const Analysis& analysis) {
     ClassifiedStatement classified;
-    classified.actions.resize(meaning.actions.size());
-    for (const Action* action : in_order(meaning)) {
-      classified.actions[static_cast<std::size_t>(action - meaning.actions.data())] = look(*action);
+    classified.actions.resize(analysis.actions.size());
+    for (const Action* action : in_order(analysis)) {
+      classified.actions[static_cast<std::size_t>(action - analysis.actions.data())] = look(*action);
     }
-    schema_.note_readers(meaning);
+    schema_.note_readers(analysis);
     Sum sum;
     for (const ClassifiedAction& one : classified.actions) sum.add(one.classification);
     classified.whole = sum.total();
@@ -257,7 +257,7 @@ class Classifier {
     static constexpr std::array kKinds = {ObjectKind::kView, ObjectKind::kMaterializedView, ObjectKind::kIndex,
                                           ObjectKind::kPolicy};
     if (!gone.if_exists || std::ranges::find(kKinds, gone.object.kind) == kKinds.end()) return false;
-    const Meaning* again = lookahead_.recreated_by(gone);
+    const Analysis* again = lookahead_.recreated_by(gone);
     if (again == nullptr || again->actions.size() != 1 || schema_.may_exist(gone)) return false;
     if (schema_.use_of(gone.on) == Use::kPerhapsNew) return true;  // a policy comes with its table
     return std::ranges::any_of(again->names, [&](const ObjectName& name) { return schema_.is_own(name); });
@@ -618,13 +618,13 @@ class Classifier {
 
 }  // namespace
 
-std::vector<ClassifiedStatement> classify(const std::vector<Meaning>& migration, bool no_transaction,
+std::vector<ClassifiedStatement> classify(const std::vector<Analysis>& migration, bool no_transaction,
                                           Stage new_constraint, Schema& schema, const Witness& witness) {
   schema.begin_migration();
   Classifier classifier(migration, no_transaction, new_constraint, schema, witness);
   std::vector<ClassifiedStatement> classified;
   classified.reserve(migration.size());
-  for (const Meaning& meaning : migration) classified.push_back(classifier.next(meaning));
+  for (const Analysis& analysis : migration) classified.push_back(classifier.next(analysis));
   return classified;
 }
 

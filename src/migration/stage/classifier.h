@@ -1,7 +1,7 @@
 // classifier.h - classifies each statement of a migration as pre-deploy, post-deploy, neutral or ambiguous.
 //
 // Pre-deploy statements must be compatible with old code, and new code must work until the post-deploy ones have run.
-// The class depends on the statement's effects (sql/meaning.h), the schema left by earlier migrations
+// The class depends on the statement's effects (sql/analysis.h), the schema left by earlier migrations
 // (schema/schema.h), and what the rest of the migration restores (lookahead.h). Pure.
 #pragma once
 
@@ -13,7 +13,7 @@
 
 #include "base/plan.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 
@@ -40,7 +40,7 @@ struct ClassifiedAction {
 
 struct ClassifiedStatement {
   Classification whole;
-  std::vector<ClassifiedAction> actions;  // parallel to Meaning::actions
+  std::vector<ClassifiedAction> actions;  // parallel to Analysis::actions
 };
 
 // Called for each action after it is classified and before it is applied to the schema. `outer` is the statement's own
@@ -50,7 +50,7 @@ using Witness = std::function<void(const Action& action, const Action& outer, st
 
 // Returns one result per statement, and applies the migration to `schema`. `new_constraint` is the stage of a new
 // constraint on a table in use. REQUIRES: names are qualified (qualify()).
-std::vector<ClassifiedStatement> classify(const std::vector<Meaning>& migration, bool no_transaction,
+std::vector<ClassifiedStatement> classify(const std::vector<Analysis>& migration, bool no_transaction,
                                           Stage new_constraint, Schema& schema, const Witness& witness = {});
 
 }  // namespace syzygy

@@ -55,7 +55,7 @@ bool same_or_unsaid(const std::string& a, const std::string& b) { return a == b 
 
 }  // namespace
 
-Lookahead::Lookahead(const std::vector<Meaning>& migration, bool no_transaction) {
+Lookahead::Lookahead(const std::vector<Analysis>& migration, bool no_transaction) {
   const std::vector<Moment> moments = moments_of(migration, no_transaction);
   for (const Moment& moment : moments) {
     const Action& action = *moment.action;
@@ -75,15 +75,15 @@ Lookahead::Lookahead(const std::vector<Meaning>& migration, bool no_transaction)
   find_heirs(migration);
 }
 
-std::vector<Lookahead::Moment> Lookahead::moments_of(const std::vector<Meaning>& migration, bool no_transaction) {
+std::vector<Lookahead::Moment> Lookahead::moments_of(const std::vector<Analysis>& migration, bool no_transaction) {
   std::vector<Moment> moments;
   std::size_t transaction = 0;
   bool begun = false;
-  for (const Meaning& meaning : migration) {
-    const ActionKind first = meaning.actions.empty() ? ActionKind::kUnknown : meaning.actions.front().kind;
+  for (const Analysis& analysis : migration) {
+    const ActionKind first = analysis.actions.empty() ? ActionKind::kUnknown : analysis.actions.front().kind;
     if (first == ActionKind::kBegin) begun = true;
     if (no_transaction && !begun) ++transaction;
-    for (const Action* action : in_order(meaning)) moments.push_back({action, &meaning, transaction});
+    for (const Action* action : in_order(analysis)) moments.push_back({action, &analysis, transaction});
     if (first == ActionKind::kCommit || first == ActionKind::kRollback) {
       begun = false;
       if (no_transaction) ++transaction;
@@ -210,7 +210,7 @@ void Lookahead::find_restored(const std::vector<Moment>& moments, bool things_go
   }
 }
 
-void Lookahead::find_heirs(const std::vector<Meaning>& migration) {
+void Lookahead::find_heirs(const std::vector<Analysis>& migration) {
   std::set<std::string> dropped;  // later in the migration
   std::set<std::string> filled;   // from one of these
   std::set<std::string> moved;    // renamed, possibly to its name
@@ -260,7 +260,7 @@ bool Lookahead::is_recreated(const Action& action) const {
   return has(action.object, recreation_of(action)) || has(action.on, {});
 }
 
-const Meaning* Lookahead::recreated_by(const Action& dropped) const {
+const Analysis* Lookahead::recreated_by(const Action& dropped) const {
   const auto all = recreated_.find(key_of(dropped.object));
   if (all == recreated_.end()) return nullptr;
   const auto found =

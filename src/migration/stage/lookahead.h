@@ -1,7 +1,7 @@
 // lookahead.h - scans a whole migration before its statements are classified.
 //
 // A statement alone can mislead: a dropped object may be recreated three lines later, and a change that the same
-// transaction undoes is never visible. Pure; refers to the meanings that it was built from.
+// transaction undoes is never visible. Pure; refers to the analyses that it was built from.
 #pragma once
 
 #include <cstddef>
@@ -11,14 +11,14 @@
 #include <unordered_map>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy {
 
 class Lookahead {
  public:
   // REQUIRES: names are qualified (qualify()), and `migration` outlives this object.
-  Lookahead(const std::vector<Meaning>& migration, bool no_transaction);
+  Lookahead(const std::vector<Analysis>& migration, bool no_transaction);
 
   // Whether the migration creates and then drops the object, like a temporary table. This includes a helper routine
   // that is created with OR REPLACE to make the file rerunnable.
@@ -30,7 +30,7 @@ class Lookahead {
   // signature). Triggers are excluded.
   [[nodiscard]] bool is_recreated(const Action& action) const;
   // The statement that recreates what this action drops; nullptr if there is none.
-  [[nodiscard]] const Meaning* recreated_by(const Action& dropped) const;
+  [[nodiscard]] const Analysis* recreated_by(const Action& dropped) const;
   // The action in the same transaction that restores what this one removes: a default, constraint, type or view. For
   // temporarily disabled triggers and row security, it also maps the other way. Nullptr if there is none.
   [[nodiscard]] const Action* restored_by(const Action& action) const;
@@ -46,23 +46,23 @@ class Lookahead {
  private:
   struct Moment {
     const Action* action = nullptr;
-    const Meaning* statement = nullptr;
+    const Analysis* statement = nullptr;
     std::size_t transaction = 0;
   };
   struct Recreation {
     std::string on;    // the table of an index or policy, if the statement names it
     std::string type;  // a routine's signature
-    const Meaning* by = nullptr;
+    const Analysis* by = nullptr;
 
     [[nodiscard]] bool is(const Recreation& other) const;
   };
 
-  static std::vector<Moment> moments_of(const std::vector<Meaning>& migration, bool no_transaction);
+  static std::vector<Moment> moments_of(const std::vector<Analysis>& migration, bool no_transaction);
   static Recreation recreation_of(const Action& action);
   void find_recreated(const std::vector<Moment>& moments);
   void find_passing(const std::vector<Moment>& moments);
   void find_restored(const std::vector<Moment>& moments, bool things_go);
-  void find_heirs(const std::vector<Meaning>& migration);
+  void find_heirs(const std::vector<Analysis>& migration);
 
   std::set<std::string> passing_;                             // by key_of()
   std::set<std::string> replaced_;                            // triggers, their functions

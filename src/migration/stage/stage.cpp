@@ -101,13 +101,13 @@ std::string_view to_string(StageSource source) {
 }
 
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
+                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules) {
-  return decide_stage(migration, script, statements, meanings, classified, rules, {});
+  return decide_stage(migration, script, statements, analyses, classified, rules, {});
 }
 
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
+                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules, const std::vector<std::size_t>& times) {
   const StepId& id = migration.id;
   const auto unknown = [](std::string why, Error question) {
@@ -140,7 +140,7 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
     if (verdict != Verdict::kNeutral) side.push_back({i, times.empty() ? 1 : times[i]});
   }
   const auto place_of = [&](const Spoken& one) {
-    return place_in(statements[one.index], meanings[one.index].stopped_at);
+    return place_in(statements[one.index], analyses[one.index].stopped_at);
   };
   const auto place = [&](const Spoken& one) { return at(script.path, place_of(one)); };
   const auto why_of = [&](const Spoken& one) -> const std::string& { return classified[one.index].whole.why; };

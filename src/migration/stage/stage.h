@@ -21,7 +21,7 @@
 #include "base/plan.h"
 #include "base/result.h"
 #include "migration/source/source.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/classifier.h"
 
@@ -67,10 +67,10 @@ struct StageDecision {
   std::optional<Error> question = {};
 };
 
-// REQUIRES: `script` belongs to the migration, `statements` and `meanings` are those of `script`, and `classified` is
+// REQUIRES: `script` belongs to the migration, `statements` and `analyses` are those of `script`, and `classified` is
 // their result from classify().
 StageDecision decide_stage(const Migration& migration, const Script& script, const std::vector<Statement>& statements,
-                           const std::vector<Meaning>& meanings, const std::vector<ClassifiedStatement>& classified,
+                           const std::vector<Analysis>& analyses, const std::vector<ClassifiedStatement>& classified,
                            const StageRules& rules);
 
 // Whether a key of [stages.override] or [stages.fallback] matches the migration: its id, the name that `syzygy plan`

@@ -19,7 +19,7 @@ bool ends_or_begins(const Action& action) {
 // A value from ALTER TYPE ADD VALUE must be committed before use. PostgreSQL 17 allows it at once if the type is new in
 // the same transaction, so that case is left to the server.
 Result<void> check_enum_values(const Script& script, const std::vector<Statement>& statements,
-                               const std::vector<Meaning>& meanings) {
+                               const std::vector<Analysis>& analyses) {
   std::map<std::string, std::string> added;  // value -> where
   std::set<std::string> types;               // created by this script
   for (std::size_t i = 0; i < statements.size(); ++i) {
@@ -29,7 +29,7 @@ Result<void> check_enum_values(const Script& script, const std::vector<Statement
         const auto value = string_value(*token);
         const auto found = value ? added.find(*value) : added.end();
         const bool adds = std::ranges::any_of(
-            meanings[i].actions, [](const Action& action) { return action.kind == ActionKind::kAddEnumValue; });
+            analyses[i].actions, [](const Action& action) { return action.kind == ActionKind::kAddEnumValue; });
         if (found == added.end() || adds) continue;
         return failure(ErrorCode::kFailedPrecondition, "ENUM_VALUE_IN_USE",
                        at(script.path, statements[i].place) + ": uses the enum value '" + *value + "' that " +
@@ -39,7 +39,7 @@ Result<void> check_enum_values(const Script& script, const std::vector<Statement
                        {{"file", script.path}, {"line", std::to_string(statements[i].place.line)}});
       }
     }
-    for (const Action& action : meanings[i].actions) {
+    for (const Action& action : analyses[i].actions) {
       if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kType) {
         types.insert(key_of(action.object));
       }
@@ -52,8 +52,8 @@ Result<void> check_enum_values(const Script& script, const std::vector<Statement
 }
 
 // A setting for the session, which means the same inside a transaction.
-bool is_plain_set(const Statement& statement, const Meaning& meaning) {
-  if (meaning.actions.front().kind != ActionKind::kSession) return false;
+bool is_plain_set(const Statement& statement, const Analysis& analysis) {
+  if (analysis.actions.front().kind != ActionKind::kSession) return false;
   Lexer lexer(Dialect::kPostgres, statement.text);
   const Lexeme first = lexer.next_visible().value_or(Lexeme{});
   const Lexeme second = lexer.next_visible().value_or(Lexeme{});
@@ -61,16 +61,16 @@ bool is_plain_set(const Statement& statement, const Meaning& meaning) {
 }
 
 // Whether the file has its own complete transactions, possibly with other statements around them.
-bool has_whole_transactions(const std::vector<Meaning>& meanings) {
+bool has_whole_transactions(const std::vector<Analysis>& analyses) {
   bool open = false;
   bool any = false;
-  for (const Meaning& meaning : meanings) {
-    const ActionKind kind = meaning.actions.front().kind;
-    if (std::ranges::none_of(meaning.actions, ends_or_begins)) {
-      if (open && meaning.in_transaction == InTransaction::kRefused) return false;
+  for (const Analysis& analysis : analyses) {
+    const ActionKind kind = analysis.actions.front().kind;
+    if (std::ranges::none_of(analysis.actions, ends_or_begins)) {
+      if (open && analysis.in_transaction == InTransaction::kRefused) return false;
     } else if (kind == ActionKind::kBegin && !open) {
       open = any = true;
-    } else if (kind == ActionKind::kCommit && meaning.plain_wrapper && open) {
+    } else if (kind == ActionKind::kCommit && analysis.plain_wrapper && open) {
       open = false;
     } else {
       return false;
@@ -83,7 +83,7 @@ bool has_whole_transactions(const std::vector<Meaning>& meanings) {
 
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
-                                         const std::vector<Meaning>& meanings) {
+                                         const std::vector<Analysis>& analyses) {
   const auto refuse_at = [&](const Statement& statement, std::string reason, std::string why) {
     return failure(ErrorCode::kFailedPrecondition, std::move(reason),
                    at(script.path, statement.place) + ": " + std::move(why),
@@ -92,16 +92,16 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
   std::size_t first = 0;
   std::size_t last = statements.size();
   std::size_t begin = 0;
-  while (dialect == Dialect::kPostgres && begin < last && is_plain_set(statements[begin], meanings[begin])) ++begin;
+  while (dialect == Dialect::kPostgres && begin < last && is_plain_set(statements[begin], analyses[begin])) ++begin;
   const bool wrapped =
-      last >= begin + 2 && meanings[begin].plain_wrapper && meanings.back().plain_wrapper &&
-      meanings[begin].actions.front().kind == ActionKind::kBegin &&
-      meanings.back().actions.front().kind == ActionKind::kCommit &&
-      std::none_of(meanings.begin() + static_cast<std::ptrdiff_t>(begin) + 1, meanings.end() - 1,
-                   [](const Meaning& one) { return std::ranges::any_of(one.actions, ends_or_begins); });
-  if (script.no_transaction || (!wrapped && has_whole_transactions(meanings))) {
+      last >= begin + 2 && analyses[begin].plain_wrapper && analyses.back().plain_wrapper &&
+      analyses[begin].actions.front().kind == ActionKind::kBegin &&
+      analyses.back().actions.front().kind == ActionKind::kCommit &&
+      std::none_of(analyses.begin() + static_cast<std::ptrdiff_t>(begin) + 1, analyses.end() - 1,
+                   [](const Analysis& one) { return std::ranges::any_of(one.actions, ends_or_begins); });
+  if (script.no_transaction || (!wrapped && has_whole_transactions(analyses))) {
     for (std::size_t i = 0; i < statements.size(); ++i) {
-      if (!meanings[i].frees_session_locks) continue;
+      if (!analyses[i].frees_session_locks) continue;
       return refuse_at(
           statements[i], "FREES_LOCKS",
           "this statement releases all session locks, including the one that keeps out a second applier while a "
@@ -117,27 +117,27 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
     const auto refuse = [&](std::string reason, std::string why) {
       return refuse_at(statements[i], std::move(reason), std::move(why));
     };
-    for (const Action& action : meanings[i].actions) {
+    for (const Action& action : analyses[i].actions) {
       if (!ends_or_begins(action)) continue;
       return refuse("TRANSACTION_CONTROL", describe_detail(action) +
                                                " in a migration that runs in one transaction; remove it (each "
                                                "migration already runs in its own transaction), or write " +
                                                std::string(kNoTransactionAdvice) + " to run it without one");
     }
-    if (meanings[i].in_transaction == InTransaction::kRefused) {
-      return refuse("NOT_IN_TRANSACTION", meanings[i].transaction_note + " cannot run in a transaction; write " +
+    if (analyses[i].in_transaction == InTransaction::kRefused) {
+      return refuse("NOT_IN_TRANSACTION", analyses[i].transaction_note + " cannot run in a transaction; write " +
                                               std::string(kNoTransactionAdvice) +
                                               ", preferably with this statement alone in it");
     }
-    if (meanings[i].in_transaction == InTransaction::kIgnored) {
-      return refuse("NOT_IN_TRANSACTION", meanings[i].transaction_note +
+    if (analyses[i].in_transaction == InTransaction::kIgnored) {
+      return refuse("NOT_IN_TRANSACTION", analyses[i].transaction_note +
                                               " is silently ignored by SQLite in a transaction; write " +
                                               std::string(kNoTransactionAdvice) +
                                               ", with BEGIN and COMMIT around the statements that must be atomic");
     }
   }
   if (dialect == Dialect::kPostgres) {
-    if (auto checked = check_enum_values(script, statements, meanings); !checked) {
+    if (auto checked = check_enum_values(script, statements, analyses); !checked) {
       return std::unexpected(checked.error());
     }
   }

@@ -12,7 +12,7 @@
 
 #include "base/result.h"
 #include "migration/source/source.h"
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy {
@@ -30,6 +30,6 @@ struct TransactionMode {
 // ENUM_VALUE_IN_USE, FREES_LOCKS.
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
-                                         const std::vector<Meaning>& meanings);
+                                         const std::vector<Analysis>& analyses);
 
 }  // namespace syzygy

@@ -7,7 +7,7 @@
 #include "api/cause.h"
 #include "api/service.h"
 #include "round/history.h"
-#include "round/past.h"
+#include "round/last_outcome.h"
 #include "round/support.h"
 #include "round/view.h"
 #include "transport/wire/gate_response.h"

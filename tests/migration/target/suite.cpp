@@ -132,7 +132,7 @@ PlannedStep step(Dialect dialect, const std::string& id, const std::string& sql,
   EXPECT_TRUE(statements) << statements.error().message;
   if (statements) planned.statements = std::move(*statements);
   for (const Statement& statement : planned.statements) {
-    planned.meanings.push_back(read_meaning(dialect, statement.text));
+    planned.analyses.push_back(analyze_statement(dialect, statement.text));
   }
   return planned;
 }

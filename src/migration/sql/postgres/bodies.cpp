@@ -39,7 +39,7 @@ class Body {
       for (const JsonValue& item : list(child(node, "List"), "items")) atomic(item);
       return;
     }
-    Meaning found;
+    Analysis found;
     read_statement(node, found);
     take(std::move(found), {}, 0);
   }
@@ -128,13 +128,13 @@ class Body {
       return first.is("SELECT") || first.is("WITH") || first.is("VALUES") || first.is("INSERT") || first.is("UPDATE") ||
              first.is("DELETE");
     };
-    Meaning found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
+    Analysis found = read_nested(is_query() ? value : "SELECT " + value, depth_ + 1);
     // "x = expression" parses as a comparison with the same calls. Text that is not an expression has no effect.
     if (found.actions.front().kind != ActionKind::kUnknown) take(std::move(found), value, line);
   }
 
   void read(std::string_view statement, std::size_t line) {
-    Meaning found = read_nested(statement, depth_ + 1);
+    Analysis found = read_nested(statement, depth_ + 1);
     if (found.actions.front().kind == ActionKind::kUnknown) {
       return hide(ActionDetail::kUnparsedStatementInBody);
     }
@@ -157,7 +157,7 @@ class Body {
     }
   }
 
-  void take(Meaning found, std::string_view statement, std::size_t line) {
+  void take(Analysis found, std::string_view statement, std::size_t line) {
     frees_session_locks = frees_session_locks || found.frees_session_locks;
     for (Action& action : found.actions) {
       action.position = line;
@@ -181,7 +181,7 @@ std::string option_text(const JsonValue& options, std::string_view name) {
 
 }  // namespace
 
-void look_into_body(const JsonValue& tree, std::string_view statement, Meaning& meaning, int depth) {
+void look_into_body(const JsonValue& tree, std::string_view statement, Analysis& analysis, int depth) {
   const bool is_do = tree.contains("DoStmt");
   if (!is_do && !tree.contains("CreateFunctionStmt")) return;
   const auto& node = child(tree, is_do ? "DoStmt" : "CreateFunctionStmt");
@@ -208,14 +208,14 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Meaning& 
     body.actions.push_back(act(ActionKind::kOpaque, {}, body.opaque));
   }
   if (!is_do) {
-    meaning.actions.back().parts = std::move(body.actions);
+    analysis.actions.back().parts = std::move(body.actions);
     return;
   }
-  meaning.actions = std::move(body.actions);
-  meaning.names = std::move(body.names);
-  meaning.frees_session_locks = body.frees_session_locks;
-  if (body.ends_transaction) refused_in_transaction(meaning, "a DO block that commits or rolls back");
-  if (meaning.actions.empty()) meaning.actions.push_back(act(ActionKind::kSelect));
+  analysis.actions = std::move(body.actions);
+  analysis.names = std::move(body.names);
+  analysis.frees_session_locks = body.frees_session_locks;
+  if (body.ends_transaction) refused_in_transaction(analysis, "a DO block that commits or rolls back");
+  if (analysis.actions.empty()) analysis.actions.push_back(act(ActionKind::kSelect));
 }
 
 }  // namespace syzygy::postgres

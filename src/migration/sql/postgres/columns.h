@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::postgres {

@@ -16,40 +16,40 @@ bool is_harmless_function(const JsonValue& call) {
 }
 
 // SELECT or VALUES, including its WITH clause: records what it writes and any unknown functions that it calls.
-void read_query(const JsonValue& node, Meaning& meaning) {
+void read_query(const JsonValue& node, Analysis& analysis) {
   if (const auto& into = child(node, "intoClause"); !into.empty()) {
     Action action = act(ActionKind::kCreate, relation(child(into, "rel")));
     action.temporary = is_temporary(child(into, "rel"));
     action.part = given_twice(node, list(into, "colNames"));
     take_rows(node, action);
-    meaning.actions.push_back(std::move(action));
+    analysis.actions.push_back(std::move(action));
   }
-  add_inner_changes(node, meaning);
-  const bool writes = !meaning.actions.empty();
+  add_inner_changes(node, analysis);
+  const bool writes = !analysis.actions.empty();
   std::set<std::string> called;
   ActionDetail detail = ActionDetail::kNone;
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (key != "FuncCall") return true;
     const ObjectName function = qualified(list(found, "funcname"), ObjectKind::kFunction);
-    if (function.name == "pg_advisory_unlock_all") meaning.frees_session_locks = true;
+    if (function.name == "pg_advisory_unlock_all") analysis.frees_session_locks = true;
     if (function.name == "nextval" || function.name == "setval") detail = ActionDetail::kMovesSequence;
     if (!writes && !is_harmless_function(found) && called.insert(function.schema + '\n' + function.name).second) {
-      meaning.actions.push_back(act(ActionKind::kOpaque, function, ActionDetail::kCallsFunction));
+      analysis.actions.push_back(act(ActionKind::kOpaque, function, ActionDetail::kCallsFunction));
     }
     return true;
   });
-  if (!meaning.actions.empty()) return;
-  meaning.actions.push_back(act(ActionKind::kSelect, {}, detail));
-  take_rows(node, meaning.actions.back());
+  if (!analysis.actions.empty()) return;
+  analysis.actions.push_back(act(ActionKind::kSelect, {}, detail));
+  take_rows(node, analysis.actions.back());
   for (const auto& target : list(node, "targetList")) {
-    add_setting(child(child(child(target, "ResTarget"), "val"), "FuncCall"), meaning);
+    add_setting(child(child(child(target, "ResTarget"), "val"), "FuncCall"), analysis);
   }
 }
 
 template <ActionKind kind>
-void read_change(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(kind, relation(child(node, "relation"))));
-  Action& change = meaning.actions.back();
+void read_change(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(kind, relation(child(node, "relation"))));
+  Action& change = analysis.actions.back();
   change.part = assigned_twice(list(node, kind == ActionKind::kInsert ? "cols" : "targetList"));
   if (change.part.empty()) change.part = assigned_twice(list(child(node, "onConflictClause"), "targetList"));
   for (const auto& when : list(node, "mergeWhenClauses")) {
@@ -73,49 +73,49 @@ void read_change(const JsonValue& node, Meaning& meaning) {
       change.columns.push_back(text(child(target, "ResTarget"), "name"));
     }
   }
-  add_inner_changes(node, meaning);
+  add_inner_changes(node, analysis);
 }
 
-void read_truncate(const JsonValue& node, Meaning& meaning) {
+void read_truncate(const JsonValue& node, Analysis& analysis) {
   for (const auto& item : list(node, "relations")) {
     Action action = act(ActionKind::kTruncate, relation(child(item, "RangeVar")));
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = meaning.actions.size();
-    meaning.actions.push_back(std::move(action));
+    action.position = analysis.actions.size();
+    analysis.actions.push_back(std::move(action));
   }
 }
 
-void read_copy(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(
+void read_copy(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(
       act(flag(node, "is_from") ? ActionKind::kInsert : ActionKind::kSelect, relation(child(node, "relation"))));
-  add_inner_changes(node, meaning);
+  add_inner_changes(node, analysis);
 }
 
-void read_explain(const JsonValue& node, Meaning& meaning) {
+void read_explain(const JsonValue& node, Analysis& analysis) {
   if (has_option(list(node, "options"), "analyze")) {
-    read_statement(child(node, "query"), meaning);
+    read_statement(child(node, "query"), analysis);
   } else {
-    meaning.actions.push_back(act(ActionKind::kSession));
+    analysis.actions.push_back(act(ActionKind::kSession));
   }
 }
 
-void opaque(const JsonValue& node, Meaning& meaning) {
+void opaque(const JsonValue& node, Analysis& analysis) {
   ObjectName procedure = qualified(list(child(node, "funccall"), "funcname"), ObjectKind::kFunction);
   const std::string name = procedure.name;
-  meaning.actions.push_back(act(ActionKind::kOpaque, name.empty() ? ObjectName{} : std::move(procedure),
-                                name.empty() ? ActionDetail::kRunsBlock : ActionDetail::kCallsProcedure));
+  analysis.actions.push_back(act(ActionKind::kOpaque, name.empty() ? ObjectName{} : std::move(procedure),
+                                 name.empty() ? ActionDetail::kRunsBlock : ActionDetail::kCallsProcedure));
 }
 
 }  // namespace
 
-void add_inner_changes(const JsonValue& node, Meaning& meaning) {
+void add_inner_changes(const JsonValue& node, Analysis& analysis) {
   node.walk([&](std::string_view key, const JsonValue& found) {
     if (key != "InsertStmt" && key != "UpdateStmt" && key != "DeleteStmt" && key != "MergeStmt") return true;
     const ActionKind kind = key == "InsertStmt"   ? ActionKind::kInsert
                             : key == "DeleteStmt" ? ActionKind::kDelete
                                                   : ActionKind::kUpdate;
-    meaning.actions.push_back(act(kind, relation(child(found, "relation"))));
-    meaning.actions.back().whole_table =
+    analysis.actions.push_back(act(kind, relation(child(found, "relation"))));
+    analysis.actions.back().whole_table =
         kind == ActionKind::kDelete && !found.contains("whereClause") && !found.contains("usingClause");
     return true;
   });

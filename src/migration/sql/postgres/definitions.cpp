@@ -7,7 +7,7 @@
 namespace syzygy::postgres {
 namespace {
 
-void read_alter_domain(const JsonValue& node, Meaning& meaning) {
+void read_alter_domain(const JsonValue& node, Analysis& analysis) {
   const ObjectName domain = qualified(list(node, "typeName"), ObjectKind::kDomain);
   const std::string type = text(node, "subtype");
   Action action = act(ActionKind::kAlterOther, domain);
@@ -22,10 +22,10 @@ void read_alter_domain(const JsonValue& node, Meaning& meaning) {
   if (type == "X") action.kind = ActionKind::kDropConstraint;
   if (type == "V") action.kind = ActionKind::kValidateConstraint;
   if (type == "X" || type == "V") action.part = text(node, "name");
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_alter_enum(const JsonValue& node, Meaning& meaning) {
+void read_alter_enum(const JsonValue& node, Analysis& analysis) {
   const std::string old_value = text(node, "oldVal");
   Action action = act(old_value.empty() ? ActionKind::kAddEnumValue : ActionKind::kRename,
                       qualified(list(node, "typeName"), ObjectKind::kType));
@@ -35,19 +35,19 @@ void read_alter_enum(const JsonValue& node, Meaning& meaning) {
     action.new_name = text(node, "newVal");
     action.detail = ActionDetail::kEnumValue;
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_view(const JsonValue& node, Meaning& meaning) {
+void read_view(const JsonValue& node, Analysis& analysis) {
   Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
                       relation(child(node, "view"), ObjectKind::kView));
   action.temporary = is_temporary(child(node, "view"));
   action.columns = columns_of(child(node, "query"), list(node, "aliases"));
   action.part = given_twice(child(child(node, "query"), "SelectStmt"), list(node, "aliases"));
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_trigger(const JsonValue& node, Meaning& meaning) {
+void read_trigger(const JsonValue& node, Analysis& analysis) {
   const ObjectName table = relation(child(node, "relation"));
   Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
                       {ObjectKind::kTrigger, table.schema, text(node, "trigname")});
@@ -55,7 +55,7 @@ void read_trigger(const JsonValue& node, Meaning& meaning) {
   if (flag(node, "isconstraint")) action.constraint = ConstraintKind::kTrigger;
   constexpr std::int64_t kUpdateEvent = 1 << 4;  // TRIGGER_TYPE_UPDATE
   if ((number(node, "events") & kUpdateEvent) != 0) action.fires_on_update = strings(list(node, "columns"));
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 // The argument types that distinguish overloads.
@@ -73,17 +73,17 @@ DefaultKind declared_volatility(const JsonValue& options) {
   return said.empty() ? DefaultKind::kNone : said == "volatile" ? DefaultKind::kVolatile : DefaultKind::kStable;
 }
 
-void read_alter_function(const JsonValue& node, Meaning& meaning) {
+void read_alter_function(const JsonValue& node, Analysis& analysis) {
   const auto& routine = child(node, "func");
   Action action = act(ActionKind::kAlterOther, qualified(list(routine, "objname"), ObjectKind::kFunction));
   action.type = signature_of(routine);
   action.default_kind = declared_volatility(list(node, "actions"));
   if (flag(child(option_value(list(node, "actions"), "security"), "Boolean"), "boolval"))
     action.detail = ActionDetail::kSecurityDefiner;
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_function(const JsonValue& node, Meaning& meaning) {
+void read_function(const JsonValue& node, Analysis& analysis) {
   Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
                       qualified(list(node, "funcname"), ObjectKind::kFunction));
   std::vector<std::string> types;
@@ -95,7 +95,7 @@ void read_function(const JsonValue& node, Meaning& meaning) {
   action.type = signature(types);
   action.default_kind = declared_volatility(list(node, "options"));
   if (type_name(child(node, "returnType")) == "trigger") action.detail = ActionDetail::kTriggerFunction;
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 // Unqualified names inside CREATE SCHEMA belong to that schema.
@@ -106,19 +106,19 @@ void put_into(const std::string& schema, Action& action) {
   for (Action& part : action.parts) put_into(schema, part);
 }
 
-void read_create_schema(const JsonValue& node, Meaning& meaning) {
+void read_create_schema(const JsonValue& node, Analysis& analysis) {
   const std::string schema =
       node.contains("schemaname") ? text(node, "schemaname") : text(child(node, "authrole"), "rolename");
-  meaning.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kSchema, "", schema}));
-  meaning.actions.back().if_exists = flag(node, "if_not_exists");
+  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kSchema, "", schema}));
+  analysis.actions.back().if_exists = flag(node, "if_not_exists");
   for (const auto& element : list(node, "schemaElts")) {
-    const std::size_t first = meaning.actions.size();
-    read_statement(element, meaning);
-    for (std::size_t i = first; i < meaning.actions.size(); ++i) put_into(schema, meaning.actions[i]);
+    const std::size_t first = analysis.actions.size();
+    read_statement(element, analysis);
+    for (std::size_t i = first; i < analysis.actions.size(); ++i) put_into(schema, analysis.actions[i]);
   }
 }
 
-void read_drop(const JsonValue& node, Meaning& meaning) {
+void read_drop(const JsonValue& node, Analysis& analysis) {
   const std::string type = text(node, "removeType");
   const ObjectKind kind = kind_of(type);
   const bool belongs_to_table =
@@ -147,13 +147,13 @@ void read_drop(const JsonValue& node, Meaning& meaning) {
     action.concurrently = flag(node, "concurrent");
     action.if_exists = flag(node, "missing_ok");
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = meaning.actions.size();
-    if (action.concurrently) refused_in_transaction(meaning, "DROP INDEX CONCURRENTLY");
-    meaning.actions.push_back(std::move(action));
+    action.position = analysis.actions.size();
+    if (action.concurrently) refused_in_transaction(analysis, "DROP INDEX CONCURRENTLY");
+    analysis.actions.push_back(std::move(action));
   }
 }
 
-void read_rename(const JsonValue& node, Meaning& meaning) {
+void read_rename(const JsonValue& node, Analysis& analysis) {
   const std::string type = text(node, "renameType");
   Action action = act(ActionKind::kRename);
   action.new_name = text(node, "newname");
@@ -186,10 +186,10 @@ void read_rename(const JsonValue& node, Meaning& meaning) {
   } else {
     action.object = {kind_of(type), "", part};  // schema, role, database
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_set_schema(const JsonValue& node, Meaning& meaning) {
+void read_set_schema(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kSetSchema, relation(child(node, "relation"), kind_of(text(node, "objectType"))));
   if (!node.contains("relation")) {
     const auto& entry = child(node, "object");
@@ -199,10 +199,10 @@ void read_set_schema(const JsonValue& node, Meaning& meaning) {
     if (names.empty()) action.object.name = text(child(entry, "String"), "sval");
   }
   action.new_name = text(node, "newschema");
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_create_domain(const JsonValue& node, Meaning& meaning) {
+void read_create_domain(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kCreate, qualified(list(node, "domainname"), ObjectKind::kDomain));
   action.type = type_name(child(node, "typeName"));
   for (const auto& item : list(node, "constraints")) {
@@ -212,38 +212,38 @@ void read_create_domain(const JsonValue& node, Meaning& meaning) {
     if (type == "CONSTR_CHECK") action.parts.push_back(added_constraint(action.object, constraint));
     if (type == "CONSTR_NOTNULL") action.parts.push_back(act(ActionKind::kSetNotNull, action.object));
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_define(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
-                                qualified(list(node, "defnames"), kind_of(text(node, "kind")))));
-  meaning.actions.back().if_exists = flag(node, "if_not_exists");
+void read_define(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
+                                 qualified(list(node, "defnames"), kind_of(text(node, "kind")))));
+  analysis.actions.back().if_exists = flag(node, "if_not_exists");
 }
 
-void read_create_enum(const JsonValue& node, Meaning& meaning) {
+void read_create_enum(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kCreate, qualified(list(node, "typeName"), ObjectKind::kType));
   action.columns = strings(list(node, "vals"));
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 // One whose name is a list of String nodes, or a RangeVar, under a key.
 template <ObjectKind object, const char* key>
-void created(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kCreate, node.contains(key) && node.find(key)->is_array()
-                                                         ? qualified(list(node, key), object)
-                                                         : relation(child(node, key), object)));
-  meaning.actions.back().if_exists = flag(node, "if_not_exists");
+void created(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kCreate, node.contains(key) && node.find(key)->is_array()
+                                                          ? qualified(list(node, key), object)
+                                                          : relation(child(node, key), object)));
+  analysis.actions.back().if_exists = flag(node, "if_not_exists");
 }
 
-void read_event_trigger(const JsonValue&, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kOpaque, {}, ActionDetail::kChangesEventTrigger));
+void read_event_trigger(const JsonValue&, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kOpaque, {}, ActionDetail::kChangesEventTrigger));
 }
 
 constexpr char kExtensionName[] = "extname", kServerName[] = "servername", kTypeName[] = "typeName",
                kTypeVar[] = "typevar", kSequence[] = "sequence";
 
-void read_comment(const JsonValue& node, Meaning& meaning) {
+void read_comment(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kAlterOther);
   const JsonValue& names = list(child(child(node, "object"), "List"), "items");
   if (view(node, "objtype") == "OBJECT_COLUMN" && !names.empty()) {
@@ -251,13 +251,13 @@ void read_comment(const JsonValue& node, Meaning& meaning) {
     action.other = qualified(names, ObjectKind::kTable, 1);
     action.columns.push_back(string_of(names.back()));
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_rule(const JsonValue& node, Meaning& meaning) {
+void read_rule(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kOpaque, {ObjectKind::kRule, "", text(node, "rulename")}, ActionDetail::kAddsRule);
   action.on = relation(child(node, "relation"));
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 }  // namespace

@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::postgres {
 
-using Reader = void (*)(const JsonValue&, Meaning&);
+using Reader = void (*)(const JsonValue&, Analysis&);
 using Family = std::vector<std::pair<std::string_view, Reader>>;
 
 Family tables();       // tables.cpp: CREATE, ALTER TABLE; indexes
@@ -22,35 +22,35 @@ Family sessions();     // sessions.cpp: transactions, SET, LOCK
 Family servers();      // servers.cpp: VACUUM, REINDEX, databases, subscriptions
 
 // A statement of any family, by its tree: {"DropStmt": {...}}.
-void read_statement(const JsonValue& statement, Meaning& meaning);
+void read_statement(const JsonValue& statement, Analysis& analysis);
 // Like read_postgres(), for a statement nested in `depth` bodies.
-Meaning read_nested(std::string_view statement, int depth);
+Analysis read_nested(std::string_view statement, int depth);
 
 // bodies.cpp: a DO block gets the actions of its body, and a function stores them for its callers.
-void look_into_body(const JsonValue& tree, std::string_view statement, Meaning& meaning, int depth);
+void look_into_body(const JsonValue& tree, std::string_view statement, Analysis& analysis, int depth);
 // names.cpp: the relations, types and functions that the statement names.
-void add_names(const JsonValue& tree, Meaning& meaning);
+void add_names(const JsonValue& tree, Analysis& analysis);
 // data.cpp: the INSERTs, UPDATEs and DELETEs nested in a statement, for example in its WITH.
-void add_inner_changes(const JsonValue& node, Meaning& meaning);
+void add_inner_changes(const JsonValue& node, Analysis& analysis);
 // sessions.cpp: adds the SET that is equivalent to a set_config() call with constant arguments. Ignores other calls.
-void add_setting(const JsonValue& call, Meaning& meaning);
+void add_setting(const JsonValue& call, Analysis& analysis);
 // definitions.cpp: a routine's signature, as in Action::type; empty if the statement omits it.
 std::string signature_of(const JsonValue& routine);
 
 Action act(ActionKind kind, ObjectName object = {}, ActionDetail detail = ActionDetail::kNone,
            std::string detail_text = {});
-void refused_in_transaction(Meaning& meaning, std::string what);
+void refused_in_transaction(Analysis& analysis, std::string what);
 
 template <ActionKind kind, ObjectKind object = ObjectKind::kNone>
-void plain(const JsonValue&, Meaning& meaning) {
-  meaning.actions.push_back(act(kind, {object, "", ""}));
+void plain(const JsonValue&, Analysis& analysis) {
+  analysis.actions.push_back(act(kind, {object, "", ""}));
 }
 
 // A reader for statements whose object name is under a single key.
 template <ActionKind kind, ObjectKind object, const char* key>
-void named(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(kind, {object, "", text(node, key)}));
-  meaning.actions.back().if_exists = flag(node, "if_not_exists");
+void named(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(kind, {object, "", text(node, key)}));
+  analysis.actions.back().if_exists = flag(node, "if_not_exists");
 }
 
 }  // namespace syzygy::postgres

@@ -24,12 +24,12 @@ ObjectName commented(const JsonValue& comment) {
 
 }  // namespace
 
-void add_names(const JsonValue& tree, Meaning& meaning) {
+void add_names(const JsonValue& tree, Analysis& analysis) {
   std::vector<std::string> here;  // what WITH names
   const auto add = [&](auto&& name) {
     if (name.name.empty() || name.schema == "pg_catalog") return;
-    if (std::ranges::find(meaning.names, name) == meaning.names.end()) {
-      meaning.names.push_back(std::forward<decltype(name)>(name));
+    if (std::ranges::find(analysis.names, name) == analysis.names.end()) {
+      analysis.names.push_back(std::forward<decltype(name)>(name));
     }
   };
   tree.walk([&](std::string_view key, const JsonValue& found) {
@@ -49,13 +49,13 @@ void add_names(const JsonValue& tree, Meaning& meaning) {
     }
     return true;
   });
-  for (const Action& action : meaning.actions) {
+  for (const Action& action : analysis.actions) {
     add(action.object);
     add(action.on);
     add(action.other);
     if (!action.using_index.empty()) add(ObjectName{ObjectKind::kIndex, action.object.schema, action.using_index});
   }
-  std::erase_if(meaning.names, [&](const ObjectName& name) {
+  std::erase_if(analysis.names, [&](const ObjectName& name) {
     return name.schema.empty() && std::ranges::find(here, name.name) != here.end();
   });
 }

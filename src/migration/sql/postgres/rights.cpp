@@ -5,13 +5,13 @@
 namespace syzygy::postgres {
 namespace {
 
-void read_policy(const JsonValue& node, Meaning& meaning) {
+void read_policy(const JsonValue& node, Analysis& analysis) {
   const ObjectName table = relation(child(node, "table"));
   Action action = act(flag(node, "permissive") ? ActionKind::kCreate : ActionKind::kRestrict,
                       {ObjectKind::kPolicy, table.schema, text(node, "policy_name")});
   if (action.kind == ActionKind::kRestrict) action.detail = ActionDetail::kRestrictivePolicy;
   action.on = table;
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 // The object of a GRANT or REVOKE. Without a name, it means all objects of that kind in the schema.
@@ -27,7 +27,7 @@ ObjectName granted_on(const JsonValue& node, const JsonValue& entry) {
 }
 
 // `columns` lists the privileges; empty means ALL.
-void read_grant(const JsonValue& node, Meaning& meaning) {
+void read_grant(const JsonValue& node, Analysis& analysis) {
   const bool grants = flag(node, "is_grant");
   const bool roles = node.contains("granted_roles");
   Action made = act(grants ? ActionKind::kGrant : ActionKind::kRestrict, {});
@@ -45,41 +45,41 @@ void read_grant(const JsonValue& node, Meaning& meaning) {
     Action action = made;
     action.on = granted_on(node, entry);
     if (entry.contains("ObjectWithArgs")) action.type = signature_of(child(entry, "ObjectWithArgs"));
-    meaning.actions.push_back(std::move(action));
+    analysis.actions.push_back(std::move(action));
   }
-  if (meaning.actions.empty()) meaning.actions.push_back(std::move(made));
+  if (analysis.actions.empty()) analysis.actions.push_back(std::move(made));
 }
 
-void read_default_privileges(const JsonValue&, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges));
+void read_default_privileges(const JsonValue&, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges));
 }
 
-void read_create_role(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kRole, "", text(node, "role")}));
+void read_create_role(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kRole, "", text(node, "role")}));
 }
 
-void read_drop_role(const JsonValue& node, Meaning& meaning) {
+void read_drop_role(const JsonValue& node, Analysis& analysis) {
   for (const auto& item : list(node, "roles")) {
-    meaning.actions.push_back(
+    analysis.actions.push_back(
         act(ActionKind::kDrop, {ObjectKind::kRole, "", text(child(item, "RoleSpec"), "rolename")}));
   }
 }
 
-void read_drop_owned(const JsonValue& node, Meaning& meaning) {
+void read_drop_owned(const JsonValue& node, Analysis& analysis) {
   for (const auto& role : list(node, "roles")) {
     Action action = act(ActionKind::kDrop, {ObjectKind::kOther, "", text(child(role, "RoleSpec"), "rolename")},
                         ActionDetail::kOwnedBy);
     if (action.object.name.empty()) action.object.name = "the current role";
     action.cascade = text(node, "behavior") == "DROP_CASCADE";
-    action.position = meaning.actions.size();
-    meaning.actions.push_back(std::move(action));
+    action.position = analysis.actions.size();
+    analysis.actions.push_back(std::move(action));
   }
 }
 
-void read_alter_policy(const JsonValue& node, Meaning& meaning) {
+void read_alter_policy(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kOpaque, {}, ActionDetail::kAltersPolicy);
   action.on = relation(child(node, "table"));
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 }  // namespace

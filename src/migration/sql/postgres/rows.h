@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::postgres {

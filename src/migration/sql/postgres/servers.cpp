@@ -4,72 +4,73 @@
 namespace syzygy::postgres {
 namespace {
 
-void read_vacuum(const JsonValue& node, Meaning& meaning) {
+void read_vacuum(const JsonValue& node, Analysis& analysis) {
   const ActionDetail detail =
       has_option(list(node, "options"), "full") ? ActionDetail::kVacuumFull : ActionDetail::kNone;
   for (const auto& item : list(node, "rels")) {
-    meaning.actions.push_back(
+    analysis.actions.push_back(
         act(ActionKind::kMaintenance, relation(child(child(item, "VacuumRelation"), "relation")), detail));
   }
-  if (meaning.actions.empty()) {
-    meaning.actions.push_back(act(ActionKind::kMaintenance, {}, detail));
+  if (analysis.actions.empty()) {
+    analysis.actions.push_back(act(ActionKind::kMaintenance, {}, detail));
   }
-  if (flag(node, "is_vacuumcmd")) refused_in_transaction(meaning, "VACUUM");
+  if (flag(node, "is_vacuumcmd")) refused_in_transaction(analysis, "VACUUM");
 }
 
-void read_cluster(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kMaintenance, relation(child(node, "relation")), ActionDetail::kCluster));
-  if (!node.contains("relation")) refused_in_transaction(meaning, "CLUSTER without a table");
+void read_cluster(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kMaintenance, relation(child(node, "relation")), ActionDetail::kCluster));
+  if (!node.contains("relation")) refused_in_transaction(analysis, "CLUSTER without a table");
 }
 
-void read_reindex(const JsonValue& node, Meaning& meaning) {
+void read_reindex(const JsonValue& node, Analysis& analysis) {
   const std::string kind = text(node, "kind");
   Action action =
       act(ActionKind::kReindex,
           relation(child(node, "relation"), kind == "REINDEX_OBJECT_INDEX" ? ObjectKind::kIndex : ObjectKind::kTable));
   action.concurrently = has_option(list(node, "params"), "concurrently");
-  if (action.concurrently) refused_in_transaction(meaning, "REINDEX CONCURRENTLY");
-  if (!node.contains("relation")) refused_in_transaction(meaning, "REINDEX of a schema, a database or the system");
-  meaning.actions.push_back(std::move(action));
+  if (action.concurrently) refused_in_transaction(analysis, "REINDEX CONCURRENTLY");
+  if (!node.contains("relation")) refused_in_transaction(analysis, "REINDEX of a schema, a database or the system");
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_refresh(const JsonValue& node, Meaning& meaning) {
+void read_refresh(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kMaintenance, relation(child(node, "relation"), ObjectKind::kMaterializedView),
                       ActionDetail::kRefresh);
   action.concurrently = flag(node, "concurrent");
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_create_subscription(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kOther, "", text(node, "subname")}));
+void read_create_subscription(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kCreate, {ObjectKind::kOther, "", text(node, "subname")}));
   const JsonValue& options = list(node, "options");
   if (!option_is_off(options, "connect") && !option_is_off(options, "create_slot")) {
-    refused_in_transaction(meaning, "CREATE SUBSCRIPTION that creates a replication slot");
+    refused_in_transaction(analysis, "CREATE SUBSCRIPTION that creates a replication slot");
   }
 }
 
-void read_alter_subscription(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kOther, "", text(node, "subname")}));
+void read_alter_subscription(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kOther, "", text(node, "subname")}));
   const std::string kind = text(node, "kind");
   const bool refreshes = kind == "ALTER_SUBSCRIPTION_REFRESH" ||
                          (kind.ends_with("_PUBLICATION") && !option_is_off(list(node, "options"), "refresh"));
-  if (refreshes) refused_in_transaction(meaning, "ALTER SUBSCRIPTION that refreshes");
+  if (refreshes) refused_in_transaction(analysis, "ALTER SUBSCRIPTION that refreshes");
 }
 
-void read_drop_subscription(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kDrop, {ObjectKind::kOther, "", text(node, "subname")}));
-  refused_in_transaction(meaning, "DROP SUBSCRIPTION");
+void read_drop_subscription(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kDrop, {ObjectKind::kOther, "", text(node, "subname")}));
+  refused_in_transaction(analysis, "DROP SUBSCRIPTION");
 }
 
-void read_alter_database(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kDatabase, "", text(node, "dbname")}));
-  if (has_option(list(node, "options"), "tablespace")) refused_in_transaction(meaning, "ALTER DATABASE SET TABLESPACE");
+void read_alter_database(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kAlterOther, {ObjectKind::kDatabase, "", text(node, "dbname")}));
+  if (has_option(list(node, "options"), "tablespace"))
+    refused_in_transaction(analysis, "ALTER DATABASE SET TABLESPACE");
 }
 
 template <ActionKind kind, ObjectKind object, const char* key, const char* what>
-void outside(const JsonValue& node, Meaning& meaning) {
-  named<kind, object, key>(node, meaning);
-  refused_in_transaction(meaning, what);
+void outside(const JsonValue& node, Analysis& analysis) {
+  named<kind, object, key>(node, analysis);
+  refused_in_transaction(analysis, what);
 }
 
 constexpr char kDatabaseName[] = "dbname", kTablespaceName[] = "tablespacename", kPublicationName[] = "pubname",

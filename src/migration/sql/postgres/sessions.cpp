@@ -9,26 +9,26 @@
 namespace syzygy::postgres {
 namespace {
 
-void read_transaction(const JsonValue& node, Meaning& meaning) {
+void read_transaction(const JsonValue& node, Analysis& analysis) {
   const std::string kind = text(node, "kind");
   const auto is = [&](std::string_view what) { return kind == what; };
   if (is("TRANS_STMT_BEGIN") || is("TRANS_STMT_START")) {
-    meaning.plain_wrapper = list(node, "options").empty();
-    meaning.actions.push_back(act(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
+    analysis.plain_wrapper = list(node, "options").empty();
+    analysis.actions.push_back(act(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
   } else if (is("TRANS_STMT_COMMIT")) {
-    meaning.plain_wrapper = !flag(node, "chain");
-    meaning.actions.push_back(act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
+    analysis.plain_wrapper = !flag(node, "chain");
+    analysis.actions.push_back(act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
   } else if (is("TRANS_STMT_SAVEPOINT") || is("TRANS_STMT_RELEASE") || is("TRANS_STMT_ROLLBACK_TO")) {
-    meaning.actions.push_back(act(ActionKind::kSavepoint));
+    analysis.actions.push_back(act(ActionKind::kSavepoint));
   } else if (is("TRANS_STMT_ROLLBACK")) {
-    meaning.actions.push_back(act(ActionKind::kRollback, {}, ActionDetail::kTransactionControl, "ROLLBACK"));
+    analysis.actions.push_back(act(ActionKind::kRollback, {}, ActionDetail::kTransactionControl, "ROLLBACK"));
   } else {
-    meaning.actions.push_back(
+    analysis.actions.push_back(
         act(ActionKind::kCommit, {}, ActionDetail::kTwoPhaseCommit));  // PREPARE, COMMIT/ROLLBACK PREPARED
   }
 }
 
-void read_set(const JsonValue& node, Meaning& meaning) {
+void read_set(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kSession);
   action.setting = text(node, "name");
   if (view(node, "kind") == "VAR_RESET_ALL") action.detail = ActionDetail::kResetAll;
@@ -39,10 +39,10 @@ void read_set(const JsonValue& node, Meaning& meaning) {
                                                 : text(child(constant, "sval"), "sval");
     if (action.setting == "search_path") action.columns.push_back(action.new_name);
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_lock(const JsonValue& node, Meaning& meaning) {
+void read_lock(const JsonValue& node, Analysis& analysis) {
   static constexpr std::array kModes = {
       "",      "ACCESS SHARE",        "ROW SHARE", "ROW EXCLUSIVE",   "SHARE UPDATE EXCLUSIVE",
       "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"};
@@ -50,21 +50,21 @@ void read_lock(const JsonValue& node, Meaning& meaning) {
   for (const auto& item : list(node, "relations")) {
     Action action = act(ActionKind::kSession, relation(child(item, "RangeVar")), ActionDetail::kLock);
     action.new_name = mode < kModes.size() ? kModes[mode] : "";
-    action.position = meaning.actions.size();
-    meaning.actions.push_back(std::move(action));
+    action.position = analysis.actions.size();
+    analysis.actions.push_back(std::move(action));
   }
 }
 
-void read_discard(const JsonValue& node, Meaning& meaning) {
-  meaning.actions.push_back(act(ActionKind::kSession));
+void read_discard(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kSession));
   if (text(node, "target") != "DISCARD_ALL") return;
-  refused_in_transaction(meaning, "DISCARD ALL");
-  meaning.frees_session_locks = true;
+  refused_in_transaction(analysis, "DISCARD ALL");
+  analysis.frees_session_locks = true;
 }
 
 }  // namespace
 
-void add_setting(const JsonValue& call, Meaning& meaning) {
+void add_setting(const JsonValue& call, Analysis& analysis) {
   const JsonValue& given = list(call, "args");
   if (given.size() != 3 || qualified(list(call, "funcname"), ObjectKind::kFunction).name != "set_config") return;
   const auto& name = child(given.front(), "A_Const");
@@ -81,7 +81,7 @@ void add_setting(const JsonValue& call, Meaning& meaning) {
       action.columns.push_back(name_of(Dialect::kPostgres, *token));
     }
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
 Family sessions() {

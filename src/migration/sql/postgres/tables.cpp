@@ -26,7 +26,7 @@ void add_columns(const JsonValue& expression, std::vector<std::string>& to) {
   });
 }
 
-Action alter_command(const ObjectName& object, const JsonValue& command, Meaning& meaning) {
+Action alter_command(const ObjectName& object, const JsonValue& command, Analysis& analysis) {
   const std::string_view type = view(command, "subtype");
   const auto& definition = child(command, "def");
   const auto named = [&](ActionKind kind, ActionDetail detail = ActionDetail::kNone) {
@@ -91,7 +91,7 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
     if (type == "AT_DropInherit") action.detail = ActionDetail::kNoInherit;
     if (type == "AT_DetachPartitionFinalize") action.detail = ActionDetail::kFinalize;
     action.concurrently = flag(child(definition, "PartitionCmd"), "concurrent");
-    if (action.concurrently) refused_in_transaction(meaning, "ALTER TABLE ... DETACH PARTITION ... CONCURRENTLY");
+    if (action.concurrently) refused_in_transaction(analysis, "ALTER TABLE ... DETACH PARTITION ... CONCURRENTLY");
     return action;
   }
   if (type.ends_with("RowSecurity")) {
@@ -117,17 +117,17 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Meaning
   return named(ActionKind::kAlterOther, other != kOthers.end() ? other->second : ActionDetail::kNone);
 }
 
-void read_alter_table(const JsonValue& node, Meaning& meaning) {
+void read_alter_table(const JsonValue& node, Analysis& analysis) {
   const ObjectName object = relation(child(node, "relation"), kind_of(text(node, "objtype")));
-  meaning.alters_table = true;
-  meaning.actions.reserve(list(node, "cmds").size());
+  analysis.alters_table = true;
+  analysis.actions.reserve(list(node, "cmds").size());
   for (const auto& item : list(node, "cmds")) {
-    meaning.actions.push_back(alter_command(object, child(item, "AlterTableCmd"), meaning));
-    meaning.actions.back().position = meaning.actions.size() - 1;
+    analysis.actions.push_back(alter_command(object, child(item, "AlterTableCmd"), analysis));
+    analysis.actions.back().position = analysis.actions.size() - 1;
   }
 }
 
-void read_create_table(const JsonValue& node, Meaning& meaning) {
+void read_create_table(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kCreate, relation(child(node, "relation")));
   action.temporary = is_temporary(child(node, "relation"));
   action.if_exists = flag(node, "if_not_exists");
@@ -166,14 +166,14 @@ void read_create_table(const JsonValue& node, Meaning& meaning) {
       add_columns(child(key, "PartitionElem"), action.computed_from);
     }
   }
-  meaning.actions.push_back(std::move(action));
+  analysis.actions.push_back(std::move(action));
 }
 
-void read_create_foreign_table(const JsonValue& node, Meaning& meaning) {
-  read_create_table(child(node, "base"), meaning);
+void read_create_foreign_table(const JsonValue& node, Analysis& analysis) {
+  read_create_table(child(node, "base"), analysis);
 }
 
-void read_create_table_as(const JsonValue& node, Meaning& meaning) {
+void read_create_table_as(const JsonValue& node, Analysis& analysis) {
   const auto& target = child(child(node, "into"), "rel");
   Action action = act(ActionKind::kCreate, relation(target, kind_of(text(node, "objtype"))));
   action.temporary = is_temporary(target);
@@ -187,11 +187,11 @@ void read_create_table_as(const JsonValue& node, Meaning& meaning) {
       action.columns = columns_of(child(node, "query"), list(child(node, "into"), "colNames"));
     }
   }
-  meaning.actions.push_back(std::move(action));
-  add_inner_changes(node, meaning);
+  analysis.actions.push_back(std::move(action));
+  add_inner_changes(node, analysis);
 }
 
-void read_index(const JsonValue& node, Meaning& meaning) {
+void read_index(const JsonValue& node, Analysis& analysis) {
   const ObjectName table = relation(child(node, "relation"));
   Action action = act(ActionKind::kCreate, {ObjectKind::kIndex, table.schema, text(node, "idxname")});
   action.on = table;
@@ -219,8 +219,8 @@ void read_index(const JsonValue& node, Meaning& meaning) {
     action.spared_by.push_back(left_out_with(where));
   }
   std::erase(action.spared_by, "");
-  if (action.concurrently) refused_in_transaction(meaning, "CREATE INDEX CONCURRENTLY");
-  meaning.actions.push_back(std::move(action));
+  if (action.concurrently) refused_in_transaction(analysis, "CREATE INDEX CONCURRENTLY");
+  analysis.actions.push_back(std::move(action));
 }
 
 }  // namespace

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "migration/sql/analysis.h"
 #include "migration/sql/json.h"
-#include "migration/sql/meaning.h"
 
 namespace syzygy::postgres {
 

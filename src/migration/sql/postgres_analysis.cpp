@@ -34,24 +34,24 @@ const std::unordered_map<std::string_view, Reader>& readers() {
 }
 
 // The block also holds a DROP CONSTRAINT, which runs only on failure. Reading its body would lose the constraint.
-Meaning read_as_statements(const Validation& validation, int depth) {
-  Meaning meaning = read_nested(validation.add(), depth + 1);
-  meaning.actions.push_back(read_nested(validation.validate(), depth + 1).actions.front());
-  meaning.alters_table = false;
-  refused_in_transaction(meaning, "a DO block that commits or rolls back");
-  return meaning;
+Analysis read_as_statements(const Validation& validation, int depth) {
+  Analysis analysis = read_nested(validation.add(), depth + 1);
+  analysis.actions.push_back(read_nested(validation.validate(), depth + 1).actions.front());
+  analysis.alters_table = false;
+  refused_in_transaction(analysis, "a DO block that commits or rolls back");
+  return analysis;
 }
 
-Meaning read_tree(const JsonValue& tree, std::string_view statement, int depth) {
+Analysis read_tree(const JsonValue& tree, std::string_view statement, int depth) {
   if (const auto validation = tree.contains("DoStmt") ? read_validation(statement) : std::nullopt) {
     return read_as_statements(*validation, depth);
   }
-  Meaning meaning;
-  read_statement(tree, meaning);
-  look_into_body(tree, statement, meaning, depth);
-  if (meaning.actions.empty()) meaning.actions.push_back(act(ActionKind::kAlterOther));
-  add_names(tree, meaning);
-  return meaning;
+  Analysis analysis;
+  read_statement(tree, analysis);
+  look_into_body(tree, statement, analysis, depth);
+  if (analysis.actions.empty()) analysis.actions.push_back(act(ActionKind::kAlterOther));
+  add_names(tree, analysis);
+  return analysis;
 }
 
 // Whether the parser found each statement at its expected offset, in which case parsing the batch equals parsing each
@@ -73,26 +73,26 @@ Action act(ActionKind kind, ObjectName object, ActionDetail detail, std::string 
   return action;
 }
 
-void refused_in_transaction(Meaning& meaning, std::string what) {
-  meaning.in_transaction = InTransaction::kRefused;
-  meaning.transaction_note = std::move(what);
+void refused_in_transaction(Analysis& analysis, std::string what) {
+  analysis.in_transaction = InTransaction::kRefused;
+  analysis.transaction_note = std::move(what);
 }
 
-void read_statement(const JsonValue& statement, Meaning& meaning) {
+void read_statement(const JsonValue& statement, Analysis& analysis) {
   if (statement.empty()) {
-    meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kEmptyStatement));
+    analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kEmptyStatement));
     return;
   }
   const auto found = readers().find(statement.front().key());
   if (found == readers().end()) {
-    meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kUnclassified));
+    analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kUnclassified));
     return;
   }
-  found->second(statement.front(), meaning);
+  found->second(statement.front(), analysis);
 }
 
-Meaning read_nested(std::string_view statement, int depth) {
-  Meaning meaning;
+Analysis read_nested(std::string_view statement, int depth) {
+  Analysis analysis;
   auto tree = parse_postgres(statement);
   // Rewrite newer syntax one occurrence at a time, since the parser reports only the first.
   std::string older;
@@ -115,44 +115,44 @@ Meaning read_nested(std::string_view statement, int depth) {
     const Lexeme first = lexer.next_visible().value_or(Lexeme{});
     if (first.is("COMMIT") || first.is("END") || first.is("ROLLBACK") || first.is("ABORT") || first.is("BEGIN") ||
         first.is("START")) {
-      meaning.actions.push_back(
+      analysis.actions.push_back(
           act(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, std::string(first.text)));
-      return meaning;
+      return analysis;
     }
     const NotParsed& error = *refused;
-    meaning.stopped_at = error.position;
+    analysis.stopped_at = error.position;
     if (error.why != NotParsed::Why::kSyntax) {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kNotParsed, error.message));
+      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kNotParsed, error.message));
     } else if (newer && newer->older.empty()) {
       Action action = act(ActionKind::kUnknown, {}, ActionDetail::kNewerSyntax, error.message);
       action.type = newer->what;
       action.new_name = "PostgreSQL " + std::to_string(newer->since);
-      meaning.actions.push_back(std::move(action));
+      analysis.actions.push_back(std::move(action));
     } else if (const std::string_view sign = sign_of_mysql(statement); !sign.empty()) {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kMysqlSyntax, std::string(sign)));
+      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kMysqlSyntax, std::string(sign)));
     } else {
-      meaning.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kSyntaxError, error.message));
+      analysis.actions.push_back(act(ActionKind::kUnknown, {}, ActionDetail::kSyntaxError, error.message));
     }
-    return meaning;
+    return analysis;
   }
-  meaning = read_tree(tree->root(), older.empty() ? statement : older, depth);
+  analysis = read_tree(tree->root(), older.empty() ? statement : older, depth);
   for (const std::size_t command : expressions) {
-    if (command < meaning.actions.size()) meaning.actions[command].detail = ActionDetail::kSetExpression;
+    if (command < analysis.actions.size()) analysis.actions[command].detail = ActionDetail::kSetExpression;
   }
-  return meaning;
+  return analysis;
 }
 
 }  // namespace postgres
 
-Meaning read_postgres(std::string_view statement) { return postgres::read_nested(statement, 0); }
+Analysis read_postgres(std::string_view statement) { return postgres::read_nested(statement, 0); }
 
-std::vector<Meaning> read_postgres(const std::vector<Statement>& statements) {
-  std::vector<Meaning> meanings;
-  meanings.reserve(statements.size());
+std::vector<Analysis> read_postgres(const std::vector<Statement>& statements) {
+  std::vector<Analysis> analyses;
+  analyses.reserve(statements.size());
   std::string text;
   std::vector<std::size_t> begins;
-  while (meanings.size() < statements.size()) {
-    const std::size_t first = meanings.size();
+  while (analyses.size() < statements.size()) {
+    const std::size_t first = analyses.size();
     text.clear();
     begins.clear();
     for (std::size_t i = first; i < statements.size(); ++i) {
@@ -164,13 +164,13 @@ std::vector<Meaning> read_postgres(const std::vector<Statement>& statements) {
     if (begins.size() > 1) {
       if (const auto parsed = parse_postgres_script(text); parsed && postgres::are_all(parsed->root(), begins)) {
         for (const JsonValue& one : parsed->root()) {
-          meanings.push_back(postgres::read_tree(*one.find("stmt"), statements[meanings.size()].text, 0));
+          analyses.push_back(postgres::read_tree(*one.find("stmt"), statements[analyses.size()].text, 0));
         }
       }
     }
-    while (meanings.size() < behind) meanings.push_back(read_postgres(statements[meanings.size()].text));
+    while (analyses.size() < behind) analyses.push_back(read_postgres(statements[analyses.size()].text));
   }
-  return meanings;
+  return analyses;
 }
 
 }  // namespace syzygy

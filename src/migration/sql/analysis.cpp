@@ -1,32 +1,32 @@
-#include "migration/sql/meaning.h"
+#include "migration/sql/analysis.h"
 
 #include <algorithm>
 
 #include "base/escaping.h"
 #include "migration/sql/clauses.h"
 #include "migration/sql/lexer.h"
-#include "migration/sql/meanings.h"
 #include "migration/sql/readers.h"
+#include "migration/sql/script_analysis.h"
 
 namespace syzygy {
 
-Meaning read_meaning(Dialect dialect, std::string_view statement) {
+Analysis analyze_statement(Dialect dialect, std::string_view statement) {
   return dialect == Dialect::kPostgres ? read_postgres(statement) : read_sqlite(statement);
 }
 
-std::vector<Meaning> read_meanings(Dialect dialect, const std::vector<Statement>& statements) {
+std::vector<Analysis> analyze_statements(Dialect dialect, const std::vector<Statement>& statements) {
   if (dialect == Dialect::kPostgres) return read_postgres(statements);
-  std::vector<Meaning> meanings;
-  meanings.reserve(statements.size());
-  for (const Statement& statement : statements) meanings.push_back(read_sqlite(statement.text));
-  return meanings;
+  std::vector<Analysis> analyses;
+  analyses.reserve(statements.size());
+  for (const Statement& statement : statements) analyses.push_back(read_sqlite(statement.text));
+  return analyses;
 }
 
-std::vector<const Action*> in_order(const Meaning& meaning) {
+std::vector<const Action*> in_order(const Analysis& analysis) {
   std::vector<const Action*> actions;
-  actions.reserve(meaning.actions.size());
-  for (const Action& action : meaning.actions) actions.push_back(&action);
-  if (!meaning.alters_table || actions.size() < 2) return actions;
+  actions.reserve(analysis.actions.size());
+  for (const Action& action : analysis.actions) actions.push_back(&action);
+  if (!analysis.alters_table || actions.size() < 2) return actions;
   const auto pass = [](const Action* action) {
     switch (action->kind) {
       case ActionKind::kDropColumn:
@@ -54,11 +54,11 @@ std::size_t offset_of(Dialect dialect, std::string_view statement, const Action&
   return Clauses(dialect, statement).begin_of(action);
 }
 
-bool is_setting(Dialect dialect, std::string_view statement, const Meaning& meaning) {
+bool is_setting(Dialect dialect, std::string_view statement, const Analysis& analysis) {
   Lexer lexer(dialect, statement);
   const auto word = lexer.next_visible();
   return word && (word->is("SET") || word->is("RESET") ||
-                  (word->is("SELECT") && meaning.actions.back().kind == ActionKind::kSession));  // set_config()
+                  (word->is("SELECT") && analysis.actions.back().kind == ActionKind::kSession));  // set_config()
 }
 
 bool is_of_catalogue(const ObjectName& relation) {

@@ -1,7 +1,7 @@
-// meaning.h - the effects of a statement, independent of the dialect: which actions, on which objects.
+// analysis.h - the effects of a statement, independent of the dialect: which actions, on which objects.
 //
 // Stage inference and the lint rules work on these; neither sees a parse tree. PostgreSQL statements are read from
-// libpg_query's tree (postgres/), and SQLite's from tokens (sqlite_meaning.cpp). A statement that cannot be read is
+// libpg_query's tree (postgres/), and SQLite's from tokens (sqlite_analysis.cpp). A statement that cannot be read is
 // kUnknown, with the reason in `detail`; its effects are never guessed.
 #pragma once
 
@@ -232,7 +232,7 @@ struct Action {
 // journal_mode).
 enum class InTransaction : std::uint8_t { kAllowed, kRefused, kIgnored };
 
-struct Meaning {
+struct Analysis {
   std::vector<Action> actions;  // in the order written; at least one
   InTransaction in_transaction = InTransaction::kAllowed;
   std::string transaction_note;      // for messages: "CREATE INDEX CONCURRENTLY"
@@ -243,15 +243,15 @@ struct Meaning {
   std::vector<ObjectName>
       names;  // the relations, types and functions that it names, once each, as written; not pg_catalog's
 
-  friend bool operator==(const Meaning&, const Meaning&) = default;
+  friend bool operator==(const Analysis&, const Analysis&) = default;
 };
 
 // `statement` is one statement without its semicolon, as split_statements() cuts it.
-Meaning read_meaning(Dialect dialect, std::string_view statement);
+Analysis analyze_statement(Dialect dialect, std::string_view statement);
 
 // The actions in the server's execution order: ALTER TABLE runs drops first, and adds columns before the objects that
 // depend on them, regardless of the written order.
-std::vector<const Action*> in_order(const Meaning& meaning);
+std::vector<const Action*> in_order(const Analysis& analysis);
 
 // The columns, of any relation, that a PostgreSQL query, UPDATE, DELETE or policy names. Nullopt if it may read all
 // columns (*, a whole row, NATURAL JOIN, GROUP BY a key), or is another kind of statement.
@@ -262,7 +262,7 @@ std::optional<std::vector<std::string>> columns_named_by(std::string_view statem
 std::size_t offset_of(Dialect dialect, std::string_view statement, const Action& action);
 
 // Whether the statement is SET, RESET or SELECT set_config(), which affect later statements.
-bool is_setting(Dialect dialect, std::string_view statement, const Meaning& meaning);
+bool is_setting(Dialect dialect, std::string_view statement, const Analysis& analysis);
 
 // pg_class, information_schema.columns ...
 bool is_of_catalogue(const ObjectName& relation);

@@ -206,36 +206,36 @@ Action read_data(Tokens& tokens) {
   return unknown();
 }
 
-Meaning read_pragma(Tokens& tokens) {
-  Meaning meaning;
+Analysis read_pragma(Tokens& tokens) {
+  Analysis analysis;
   const std::string name = tokens.object(ObjectKind::kOther).name;
   const bool sets = !tokens.at_end();
   if (sets && (name == "foreign_keys" || name == "journal_mode")) {
-    meaning.in_transaction = InTransaction::kIgnored;
-    meaning.transaction_note = "PRAGMA " + name;
+    analysis.in_transaction = InTransaction::kIgnored;
+    analysis.transaction_note = "PRAGMA " + name;
   }
   if (sets && name == "synchronous") {
-    meaning.in_transaction = InTransaction::kRefused;
-    meaning.transaction_note = "PRAGMA " + name;
+    analysis.in_transaction = InTransaction::kRefused;
+    analysis.transaction_note = "PRAGMA " + name;
   }
-  meaning.actions.push_back(sets && name == "writable_schema"
-                                ? sqlite_action(ActionKind::kOpaque, {}, ActionDetail::kWritableSchema)
-                                : sqlite_action(ActionKind::kSession));
-  return meaning;
+  analysis.actions.push_back(sets && name == "writable_schema"
+                                 ? sqlite_action(ActionKind::kOpaque, {}, ActionDetail::kWritableSchema)
+                                 : sqlite_action(ActionKind::kSession));
+  return analysis;
 }
 
 }  // namespace
 
-Meaning read_sqlite(std::string_view statement) {
+Analysis read_sqlite(std::string_view statement) {
   Tokens tokens(statement);
-  Meaning meaning;
+  Analysis analysis;
   const auto means = [&](Action action) {
-    meaning.actions.push_back(std::move(action));
-    return meaning;
+    analysis.actions.push_back(std::move(action));
+    return analysis;
   };
   const auto refused = [&](ActionKind kind, const char* what) {
-    meaning.in_transaction = InTransaction::kRefused;
-    meaning.transaction_note = what;
+    analysis.in_transaction = InTransaction::kRefused;
+    analysis.transaction_note = what;
     return means(sqlite_action(kind));
   };
   if (tokens.accept("CREATE")) return means(read_create(tokens));
@@ -243,11 +243,11 @@ Meaning read_sqlite(std::string_view statement) {
   if (tokens.accept("ALTER")) return means(read_alter(tokens));
   if (tokens.accept("PRAGMA")) return read_pragma(tokens);
   if (tokens.accept("BEGIN")) {
-    meaning.plain_wrapper = true;  // DEFERRED, IMMEDIATE and EXCLUSIVE only say when to lock; ours locks at once
+    analysis.plain_wrapper = true;  // DEFERRED, IMMEDIATE and EXCLUSIVE only say when to lock; ours locks at once
     return means(sqlite_action(ActionKind::kBegin, {}, ActionDetail::kTransactionControl, "BEGIN"));
   }
   if (tokens.accept("COMMIT") || tokens.accept("END")) {
-    meaning.plain_wrapper = true;
+    analysis.plain_wrapper = true;
     return means(sqlite_action(ActionKind::kCommit, {}, ActionDetail::kTransactionControl, "COMMIT"));
   }
   if (tokens.accept("ROLLBACK")) {

@@ -1,4 +1,4 @@
-// past.h - what a record keeps of retired rounds: the last outcome, and the names of all parties that joined.
+// last_outcome.h - what a record keeps of retired rounds: the last outcome, and the names of all parties that joined.
 //
 // It is for display and for checking whether a name is known; no outcome depends on it. It is stored as one round
 // (Record::past), which older daemons ignore. Pure.
@@ -14,7 +14,7 @@ namespace syzygy::round {
 
 // Keeps a retiring round in Record::past if it is more informative than the one there. An outcome ranks above a round
 // that ended without one, unless that round opened later.
-void keep_past(Record& record, const Round& retires);
+void keep_last_outcome(Record& record, const Round& retires);
 
 // Whether the member of an EXPIRED round waited until its deadline, and was not cancelled earlier.
 bool waited_until_deadline(const Round& round, const Member& member);

@@ -1,4 +1,4 @@
-#include "round/past.h"
+#include "round/last_outcome.h"
 
 #include <algorithm>
 #include <numeric>
@@ -64,7 +64,7 @@ bool says_more(const Round& a, const Round& b) {
   return has_outcome(a) ? b.opened_at < a.ended_at : a.opened_at >= b.ended_at;
 }
 
-void keep_past(Record& record, const Round& retires) {
+void keep_last_outcome(Record& record, const Round& retires) {
   const bool replaces = !record.past || says_more(retires, *record.past);
   Round kept = replaces ? retires : *record.past;
   const Round* other = replaces ? (record.past ? &*record.past : nullptr) : &retires;
