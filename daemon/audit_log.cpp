@@ -28,7 +28,7 @@ void AuditLog::stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  came_.notify_all();
+  wake_.notify_all();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -38,7 +38,7 @@ void AuditLog::record(access::AuditEntry entry, Recorded done) {
     // Entries without a waiting caller may use only half of the queue.
     if (!stopping_ && waiting_.size() < (done ? kAuditWaitingMax : kAuditWaitingMax / 2)) {
       waiting_.emplace_back(std::move(entry), std::move(done));
-      came_.notify_all();
+      wake_.notify_all();
       return;
     }
   }
@@ -55,7 +55,7 @@ void AuditLog::run() {
     std::vector<Asked> batch;
     {
       std::unique_lock lock(mutex_);
-      came_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+      wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
       if (waiting_.empty()) return;
       batch = std::exchange(waiting_, {});
     }
@@ -86,13 +86,13 @@ Result<AuditLog::Head> AuditLog::head_of(const std::optional<Loaded>& loaded) {
       "The audit log is damaged, or was written by a newer syzygyd. After a downgrade, run the newer version again.");
 }
 
-Result<void> AuditLog::look_for_glass(const Head& head) {
-  while (looked_to_ < head.last) {
-    const auto rows = store_.history(kAuditKey, looked_to_, kAuditPage);
+Result<void> AuditLog::scan_break_glass(const Head& head) {
+  while (scanned_to_ < head.last) {
+    const auto rows = store_.history(kAuditKey, scanned_to_, kAuditPage);
     if (!rows) return std::unexpected(rows.error());
     if (rows->empty()) break;
     for (const HistoryRow& row : *rows) {
-      looked_to_ = row.revision;
+      scanned_to_ = row.revision;
       const auto found = access::decode_audit_entry(row.bytes);
       if (found && found->what == kGlass) glass_.insert(found->detail);
     }
@@ -109,7 +109,7 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     const auto head = head_of(*loaded);
     if (!head) return std::unexpected(head.error());
     if (glass) {
-      if (const auto looked = look_for_glass(*head); !looked) return std::unexpected(looked.error());
+      if (const auto scanned = scan_break_glass(*head); !scanned) return std::unexpected(scanned.error());
     }
     const auto now = store_.now();
     if (!now) return std::unexpected(now.error());
@@ -119,9 +119,9 @@ Result<std::vector<std::uint64_t>> AuditLog::append(std::vector<Asked>& batch) {
     change.expected = head->version;
     change.hint = false;
     std::vector<std::uint64_t> sequences;
-    std::set<std::string> told;  // by this batch
+    std::set<std::string> added;  // by this batch
     for (auto& [entry, done] : batch) {
-      if (entry.what == kGlass && (glass_.contains(entry.detail) || !told.insert(entry.detail).second)) {
+      if (entry.what == kGlass && (glass_.contains(entry.detail) || !added.insert(entry.detail).second)) {
         sequences.push_back(0);
         continue;
       }

@@ -38,13 +38,13 @@ class AuditLog final : public api::Auditor {
   void run();
   void write(std::vector<Asked> batch);
   Result<std::vector<std::uint64_t>> append(std::vector<Asked>& batch);
-  Result<void> look_for_glass(const Head& head);
+  Result<void> scan_break_glass(const Head& head);
 
   Store& store_;
   std::set<std::string> glass_;  // break-glass runs already in the log, up to looked_to_
-  std::uint64_t looked_to_ = 0;
+  std::uint64_t scanned_to_ = 0;
   std::mutex mutex_;
-  std::condition_variable came_;
+  std::condition_variable wake_;
   std::vector<Asked> waiting_;
   bool stopping_ = false;
   std::thread thread_;  // last: it uses the others

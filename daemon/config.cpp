@@ -307,7 +307,8 @@ Result<std::map<std::string, std::vector<std::string>>> read_toml(const std::str
   try {
     table = toml::parse(*content, path);
   } catch (const toml::parse_error& e) {
-    return bad(fmt::format("{}:{}: {}.", path, e.source().begin.line, e.description()));
+    return bad(
+        fmt::format("{}:{}: {}. Correct the TOML syntax on that line.", path, e.source().begin.line, e.description()));
   }
   std::map<std::string, std::vector<std::string>> values;
   for (const auto& [key, node] : table) {
@@ -399,14 +400,14 @@ Result<void> check_listening(const Config& config) {
 
 Result<void> check_rules(const Config& config) {
   if (config.rounds.lock_delay_unfenced <= config.kill_after) {
-    return bad(
-        fmt::format("--lock-delay ({} ms) must be longer than --kill-after ({} ms): a stopped command can run for that "
-                    "long, and must have exited before another party takes over.",
-                    config.rounds.lock_delay_unfenced.count(), config.kill_after.count()));
+    return bad(fmt::format(
+        "--lock-delay ({} ms) must be longer than --kill-after ({} ms): a stopped command can run for that "
+        "long, and must have exited before another party takes over. Raise --lock-delay or lower --kill-after.",
+        config.rounds.lock_delay_unfenced.count(), config.kill_after.count()));
   }
   if (config.rounds.lease > config.rounds.lease_max) {
-    return bad(fmt::format("--lease ({} ms) is longer than --lease-max ({} ms).", config.rounds.lease.count(),
-                           config.rounds.lease_max.count()));
+    return bad(fmt::format("--lease ({} ms) is longer than --lease-max ({} ms). Lower --lease or raise --lease-max.",
+                           config.rounds.lease.count(), config.rounds.lease_max.count()));
   }
   return check_store(config.store);
 }
@@ -556,7 +557,8 @@ Result<void> read_secrets(Config& config) {
     }
   }
   if (!config.tls_client_ca_file.empty() && !config.tls) {
-    return bad("--tls-client-ca requires --tls-cert and --tls-key, because client certificates need TLS.");
+    return bad(
+        "--tls-client-ca requires --tls-cert and --tls-key, because client certificates need TLS. Add both flags.");
   }
   return config.token_file.empty() ? Result<void>{} : read_tokens(config);
 }
@@ -672,7 +674,7 @@ Parsed parse(int argc, const char* const* argv, const Environment& environment) 
     if (config.receivers.empty()) {
       return usage(file.empty()
                        ? "no configuration file was found. Specify one that has a [[notify]] table with --config FILE."
-                       : "there is no [[notify]] in " + printable(file, 200) + ".");
+                       : "there is no [[notify]] in " + printable(file, 200) + ". Add a [[notify]] table with a url.");
     }
     return {std::move(config), {}, 0, {}, {}, {}, true};
   }

@@ -26,7 +26,8 @@ std::unexpected<Error> cannot_write(const std::filesystem::path& path, const std
 }
 
 std::unexpected<Error> cannot_write(const std::filesystem::path& path, int error) {
-  return cannot_write(path, std::system_category().message(error));
+  return cannot_write(path, std::system_category().message(error) +
+                                ". Check the path, its directory's permissions and the free disk space");
 }
 
 std::string draft_of(const std::filesystem::path& path) { return path.string() + ".new"; }

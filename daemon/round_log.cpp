@@ -11,7 +11,7 @@ namespace syzygy::daemon {
 namespace {
 
 // Logs this round's own fields; the target's summary may describe another round.
-void tell_of(const round::Record& record, const round::Round& r) {
+void log_state_change(const round::Record& record, const round::Round& r) {
   const api::Cause cause = api::cause_of(record, r);
   const bool bad = r.state == round::State::kFailed || r.state == round::State::kIndeterminate;
   log::write(bad ? LogLevel::kWarning : LogLevel::kInfo, "round state changed",
@@ -42,7 +42,7 @@ void log_rejections(const round::Record& record, const std::map<PartyName, round
 
 }  // namespace
 
-void RoundLog::take(const engine::TargetState& state, bool tell) {
+void RoundLog::take(const engine::TargetState& state, bool log_changes) {
   const round::Record& record = state.record;
   std::vector<const round::Round*> moved;
   std::vector<const round::Round*> lost;
@@ -52,7 +52,7 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
     const auto before = known_.find(record.target);
     const bool known = before != known_.end();
     if (known && before->second.epoch == state.epoch &&
-        (record.revision < before->second.revision || (!tell && record.revision == before->second.revision))) {
+        (record.revision < before->second.revision || (!log_changes && record.revision == before->second.revision))) {
       return;  // already logged
     }
     const Seen past = known ? std::move(before->second) : Seen{};
@@ -72,14 +72,16 @@ void RoundLog::take(const engine::TargetState& state, bool tell) {
     rejected_before = past.rejected;
     known_.insert_or_assign(record.target, std::move(now));
   }
-  if (!tell) return;
+  if (!log_changes) return;
   for (const round::Round* r : lost) {
-    log::warning("an applier was lost", {{"target", record.target.value},
-                                         {"round", r->id.value},
-                                         {"party", r->last_run->party.value},
-                                         {"summary", api::summary(record, *r)}});
+    log::warning("an applier was lost",
+                 {{"target", record.target.value},
+                  {"round", r->id.value},
+                  {"party", r->last_run->party.value},
+                  {"summary", api::summary(record, *r)},
+                  {"hint", "run syzygy status for this target to see whether another party takes over"}});
   }
-  for (const round::Round* r : moved) tell_of(record, *r);
+  for (const round::Round* r : moved) log_state_change(record, *r);
   log_rejections(record, rejected_before);
 }
 

@@ -25,7 +25,7 @@ class RoundLog {
     std::map<RoundId, std::pair<round::State, Token>> rounds;
     std::map<PartyName, round::Rejection> rejected;
   };
-  void take(const engine::TargetState& state, bool tell);
+  void take(const engine::TargetState& state, bool log_changes);
 
   mutable std::mutex mutex_;
   std::map<TargetName, Seen> known_;

@@ -136,8 +136,9 @@ class Daemon {
     audit_ = std::make_unique<AuditLog>(*store_);
     service_ = std::make_unique<api::Service>(*engine_, audit_.get());
     notifier_ = std::make_unique<notify::Notifier>(
-        *store_, config_.receivers, [](const std::string& text, const std::string& receiver, const std::string& news) {
-          log::warning(text, {{"receiver", receiver}, {"news", news}});
+        *store_, config_.receivers,
+        [](const std::string& text, const std::string& receiver, const std::string& notification) {
+          log::warning(text, {{"receiver", receiver}, {"news", notification}});
         });
     if (auto watching = engine_->watch_all("", [this](const engine::Update& update) {
           round_log_.see(update);
@@ -179,35 +180,43 @@ class Daemon {
       if (auto ok = write_port_file(config_.port_file, fmt::format("http={}\ngrpc={}\n", http, rpc)); !ok) return ok;
       wrote_port_file_ = true;
     }
-    look_at_certificate();
+    check_certificate_expiry();
     notify("READY=1\nSTATUS=Serving HTTP on " + http + ", gRPC on " + rpc);
     return {};
   }
 
   // Called about once a second to log changes in the engine's health.
-  void look() {
+  void check_health() {
     const engine::Health health = engine_->health();
     if (health.ready != ready_ || health.frozen_targets != frozen_) {
       if (health.ready) {
         log::info("the engine is ready", {{"store", health.store}});
       } else {
-        log::warning("the engine is not ready", {{"why", health.why}, {"store", health.store}});
+        log::warning(
+            "the engine is not ready",
+            {{"why", health.why},
+             {"store", health.store},
+             {"hint", "the daemon keeps retrying; if this persists, run syzygyd store check, and see /readyz"}});
       }
       if (health.frozen_targets > frozen_) {
         log::error("a target is frozen: its record is damaged or from a newer syzygyd, or an invariant failed",
-                   {{"targets", std::to_string(health.frozen_targets)}, {"look_in", config_.replay_directory}});
+                   {{"targets", std::to_string(health.frozen_targets)},
+                    {"look_in", config_.replay_directory},
+                    {"hint",
+                     "after a downgrade, run the newer syzygyd again; otherwise report this as a bug, with this log "
+                     "and any replay file in look_in"}});
       }
     }
     ready_ = health.ready;
     frozen_ = health.frozen_targets;
-    if (++looks_ % kLooksPerReading == 0) read_secrets_again(false);
-    if (looks_ % kLooksPerRecount == 0) recount_silent_instances();
-    look_at_certificate();
+    if (++checks_ % kChecksPerReload == 0) reload_secrets(false);
+    if (checks_ % kChecksPerRecount == 0) recount_silent_instances();
+    check_certificate_expiry();
   }
 
   // Reloads the certificate, key and tokens if their files have changed. With `asked` (SIGHUP), it also logs if nothing
   // has changed.
-  void read_secrets_again(bool asked) {
+  void reload_secrets(bool asked) {
     if (config_.tls_cert_file.empty() && config_.token_file.empty()) {
       if (asked) log::info("SIGHUP: no certificate or token file to reload; other settings need a restart");
       return;
@@ -218,7 +227,7 @@ class Daemon {
     fresh.tls_client_ca_file = config_.tls_client_ca_file;
     fresh.token_file = config_.token_file;
     const auto read = read_secrets(fresh);
-    std::string trouble = read ? "" : read.error().message;
+    std::string reload_error = read ? "" : read.error().message;
     if (read && fresh.token_warnings != config_.token_warnings) {
       config_.token_warnings = fresh.token_warnings;
       warn_about_tokens();
@@ -241,18 +250,20 @@ class Daemon {
         config_.token = std::move(fresh.token);
         certificate_ends_at_ = 0;
       } else {
-        trouble = taken.error().message;
+        reload_error = taken.error().message;
       }
     } else if (read && asked) {
       log::info("reloaded the certificate and tokens: nothing has changed");
     }
     // The files may mismatch briefly while they are replaced one at a time, so warn only if the error repeats.
-    if (!trouble.empty() && (asked || trouble == trouble_before_) && trouble != trouble_told_) {
-      log::warning("reload failed, keeping the previous certificate and tokens: " + trouble);
-      trouble_told_ = trouble;
+    if (!reload_error.empty() && (asked || reload_error == previous_reload_error_) &&
+        reload_error != logged_reload_error_) {
+      log::warning("reload failed, keeping the previous certificate and tokens: " + reload_error,
+                   {{"hint", "the daemon retries every two seconds"}});
+      logged_reload_error_ = reload_error;
     }
-    if (trouble.empty()) trouble_told_.clear();
-    trouble_before_ = std::move(trouble);
+    if (reload_error.empty()) logged_reload_error_.clear();
+    previous_reload_error_ = std::move(reload_error);
   }
 
   // The order matters. Each step waits for its component to stop.
@@ -276,7 +287,8 @@ class Daemon {
  private:
   void warn_about_tokens() const {
     for (const std::string& text : config_.token_warnings) {
-      log::warning("token file: " + text, {{"file", config_.token_file}});
+      log::warning("token file: " + text,
+                   {{"file", config_.token_file}, {"hint", "edit the file; it is reloaded automatically"}});
     }
   }
 
@@ -305,7 +317,7 @@ class Daemon {
   }
 
   // Warns once a day, starting two weeks before the certificate expires.
-  void look_at_certificate() {
+  void check_certificate_expiry() {
     if (!config_.tls) return;
     if (certificate_ends_at_ == 0) {
       certificate_ends_at_ = transport::ends_at(*config_.tls);
@@ -322,8 +334,8 @@ class Daemon {
                  {{"ends", ends}, {"days", std::to_string(left / kDay)}, {"file", config_.tls_cert_file}});
   }
 
-  static constexpr int kLooksPerReading = 2;
-  static constexpr int kLooksPerRecount = 5;
+  static constexpr int kChecksPerReload = 2;
+  static constexpr int kChecksPerRecount = 5;
 
   Config config_;
   std::shared_ptr<transport::Connections> connections_;
@@ -339,22 +351,22 @@ class Daemon {
   std::unique_ptr<http::Server> http_;
   bool wrote_port_file_ = false;
   bool ready_ = true;
-  int looks_ = 0;
+  int checks_ = 0;
   std::atomic<std::int64_t> certificate_ends_at_ = 0;
   std::int64_t certificate_warned_at_ = 0;
-  std::string trouble_before_;
-  std::string trouble_told_;
+  std::string previous_reload_error_;
+  std::string logged_reload_error_;
   std::size_t frozen_ = 0;
 };
 
 // gRPC logs peer misbehaviour as errors, to stderr and in its own format, so send its output to our debug log. Only its
 // abort messages are printed directly, because our logging thread dies with the process.
 void take_over_grpc_log() {
-  gpr_set_log_function([](gpr_log_func_args* said) {
-    if (std::string_view(said->message).starts_with("assertion failed")) {
-      std::fprintf(stderr, "%s:%d: %s\n", said->file, said->line, said->message);
+  gpr_set_log_function([](gpr_log_func_args* entry) {
+    if (std::string_view(entry->message).starts_with("assertion failed")) {
+      std::fprintf(stderr, "%s:%d: %s\n", entry->file, entry->line, entry->message);
     }
-    log::debug(printable(said->message, 500), {{"part", "grpc"}});
+    log::debug(printable(entry->message, 500), {{"part", "grpc"}});
   });
 }
 
@@ -369,11 +381,11 @@ int wait_for_signal(Daemon& daemon) {
   for (;;) {
     const int signal = sigtimedwait(&set, nullptr, &kBeat);
     if (signal == SIGHUP) {
-      daemon.read_secrets_again(true);
+      daemon.reload_secrets(true);
       continue;
     }
     if (signal > 0) return signal;
-    if (errno == EAGAIN) daemon.look();
+    if (errno == EAGAIN) daemon.check_health();
   }
 }
 
@@ -422,7 +434,9 @@ int run(const Config& config) {
   }
   if (config.insecure_listen) {
     log::warning("--insecure-listen: anyone who can reach an unprotected port can control migrations",
-                 {{"http", config.http}, {"grpc", config.grpc}});
+                 {{"http", config.http},
+                  {"grpc", config.grpc},
+                  {"hint", "set --tls-cert, --tls-key and --token-file, then remove --insecure-listen"}});
   }
   int code = 0;
   {

@@ -38,7 +38,7 @@ constexpr const char* kSuccessorKey = "store/successor";  // in a store that was
 constexpr int kProbes = 20;
 constexpr Duration kHintMax{3'000};
 constexpr Duration kGoneMax{2'000};  // from the end of a process until its server has noticed, on a slow machine
-constexpr Duration kLookAgain{50};
+constexpr Duration kUsersPollInterval{50};
 constexpr Duration kClockFar{5'000};
 constexpr std::size_t kPage = 500;
 constexpr std::size_t kChunkBytes = 4UZ << 20;
@@ -111,11 +111,11 @@ std::string milliseconds(Steady::duration took) {
 
 Result<StoreFinding> check_clock(Store& store) {
   const Instant before = system_now();
-  const auto told = store.now();
+  const auto store_time = store.now();
   const Instant after = system_now();
-  if (!told) return std::unexpected(told.error());
+  if (!store_time) return std::unexpected(store_time.error());
   const Duration half = (after - before) / 2;
-  const Duration ahead = *told - (before + half);
+  const Duration ahead = *store_time - (before + half);
   const Duration far = ahead < Duration{0} ? -ahead : ahead;
   if (far <= half + Duration{2}) return StoreFinding{Verdict::kGood, "clock", "agrees with this machine's"};
   const std::string text =
@@ -171,28 +171,28 @@ Result<std::optional<StoreFinding>> check_hints(Store& store, const std::string&
   auto second = open_store(url);
   if (!second) return std::unexpected(second.error());
   std::mutex mutex;
-  std::condition_variable heard_it;
-  std::optional<Steady::time_point> heard;
+  std::condition_variable notified;
+  std::optional<Steady::time_point> notified_at;
   (*second)->watch([&](const std::string& key, const Version&) {
     const std::lock_guard lock(mutex);
-    if (key == kProbeKey && !heard) heard = Steady::now();
-    heard_it.notify_all();
+    if (key == kProbeKey && !notified_at) notified_at = Steady::now();
+    notified.notify_all();
   });
   const auto loaded = store.load(kProbeKey);
   if (!loaded) return std::unexpected(loaded.error());
   {
     const std::lock_guard lock(mutex);
-    heard.reset();
+    notified_at.reset();
   }
   const auto sent = Steady::now();
   if (auto ok = put(store, kProbeKey, mint_commit(), true); !ok) return std::unexpected(ok.error());
   std::unique_lock lock(mutex);
-  heard_it.wait_for(lock, kHintMax, [&] { return heard.has_value(); });
+  notified.wait_for(lock, kHintMax, [&] { return notified_at.has_value(); });
   std::optional<StoreFinding> found;
-  if (heard) {
-    found =
-        StoreFinding{Verdict::kGood, "hints",
-                     fmt::format("other daemons are notified {} after a commit starts", milliseconds(*heard - sent))};
+  if (notified_at) {
+    found = StoreFinding{
+        Verdict::kGood, "hints",
+        fmt::format("other daemons are notified {} after a commit starts", milliseconds(*notified_at - sent))};
   } else {
     found = StoreFinding{Verdict::kWarning, "hints",
                          "no change notification within 3 s, so daemons fall back to polling (--poll, default 2 s). "
@@ -267,11 +267,11 @@ int check(const StoreCommand& command) {
 // ---- store migrate ----
 
 // Retries briefly, because the store's server may still list a daemon that has just stopped.
-Result<void> nobody_uses(Store& store) {
+Result<void> require_unused(Store& store) {
   const Steady::time_point until = Steady::now() + kGoneMax;
   Result<std::vector<std::string>> others = store.others();
   while (others && !others->empty() && Steady::now() < until) {
-    std::this_thread::sleep_for(kLookAgain);
+    std::this_thread::sleep_for(kUsersPollInterval);
     others = store.others();
   }
   if (!others) return std::unexpected(others.error());
@@ -511,7 +511,7 @@ Result<Moved> move(Store& from, Store& to) {
                    fmt::format("--from and --to are the same store, {}. Set --to to the new store.", from.describe()));
   }
   for (Store* store : {&from, &to}) {
-    if (auto free = nobody_uses(*store); !free) return std::unexpected(free.error());
+    if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
   }
   const auto successor = mark_at(from, kSuccessorKey);
   if (!successor) return std::unexpected(successor.error());
@@ -533,7 +533,7 @@ Result<Moved> move(Store& from, Store& to) {
   moved.records = *copied;
   if (auto ok = verify(from, to); !ok) return std::unexpected(ok.error());
   for (Store* store : {&from, &to}) {
-    if (auto free = nobody_uses(*store); !free) return std::unexpected(free.error());
+    if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
   }
   if (auto ok = put_mark(from, kSuccessorKey, {"moved", epoch, to.describe()}); !ok) return std::unexpected(ok.error());
   if (auto ok = put_mark(to, kOriginKey, {"complete", epoch, from.describe()}); !ok) return std::unexpected(ok.error());
@@ -543,7 +543,9 @@ Result<Moved> move(Store& from, Store& to) {
 int migrate(const StoreCommand& command) {
   for (const std::string& url : {command.from, command.to}) {
     if (url != "memory:") continue;
-    fmt::print(stderr, "syzygyd: cannot migrate from or to memory:, which does not outlive its process.\n");
+    fmt::print(stderr,
+               "syzygyd: cannot migrate from or to memory:, which does not outlive its process. Specify a persistent "
+               "store, such as sqlite:/DIR.\n");
     return kExitUsage;
   }
   auto from = open_store(command.from);
@@ -589,7 +591,7 @@ int reopen(const StoreCommand& command) {
     fmt::print("{} has not been moved; nothing to undo.\n", (*store)->describe());
     return 0;
   }
-  if (auto free = nobody_uses(**store); !free) return failed(free.error());
+  if (auto free = require_unused(**store); !free) return failed(free.error());
   // Start a new epoch, so that a client that has seen the other store does not confuse the two.
   if (auto ok = (*store)->live_as(mint_epoch()); !ok) return failed(ok.error());
   if (auto ok = put(**store, kSuccessorKey, ""); !ok) return failed(ok.error());

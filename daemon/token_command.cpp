@@ -48,7 +48,8 @@ Result<std::vector<FileLine>> lines_in(const std::string& path) {
   const auto text = decode_text(bytes.str());
   if (!text) {
     return failure(ErrorCode::kInvalidArgument, "TOKEN_FILE",
-                   fmt::format("The token file {} {}.", printable(path, 200), text.error()));
+                   fmt::format("The token file {} {}. Check that --token-file names the right file.",
+                               printable(path, 200), text.error()));
   }
   std::istringstream rest(*text);
   for (std::string line; std::getline(rest, line);) {
@@ -118,8 +119,10 @@ int add(const TokenCommand& command, std::vector<FileLine> lines, FileUpdate& up
   lines.push_back({line, *entry});
   const auto whole = access::read_token_file(joined(lines));
   if (!whole) {
-    return refuse(fmt::format("Nothing was added, because {} would be invalid: {}.", printable(command.file, 200),
-                              whole.error().message));
+    return refuse(
+        fmt::format("Nothing was added, because {} would be invalid: {}. Correct the file or the arguments, then rerun "
+                    "the command.",
+                    printable(command.file, 200), whole.error().message));
   }
   if (auto ok = update.commit(joined(lines)); !ok) return refuse(ok.error().message);
   print_warnings(command, *whole);

@@ -25,10 +25,10 @@ Result<void> authorise(const Caller& caller, access::Call call, std::string_view
 
 Result<void> check_prefix(const std::string& prefix) {
   if (prefix.size() <= kNameBytesMax) return {};
-  return failure(
-      ErrorCode::kInvalidArgument, "NAME_INVALID",
-      "the prefix is " + std::to_string(prefix.size()) + " bytes long; the limit is " + std::to_string(kNameBytesMax),
-      {{"field", "prefix"}});
+  return failure(ErrorCode::kInvalidArgument, "NAME_INVALID",
+                 "the prefix is " + std::to_string(prefix.size()) + " bytes long; the limit is " +
+                     std::to_string(kNameBytesMax) + ", so use a shorter prefix",
+                 {{"field", "prefix"}});
 }
 
 std::size_t page(std::size_t limit) { return limit == 0 ? kPageSize : std::min(limit, kPageSizeMax); }
@@ -92,8 +92,8 @@ void Service::submit(const Caller& caller, const std::string& target, round::Com
   }
   if (auto* join = std::get_if<round::Join>(&command)) {
     join->fresh_round = fresh_round();
-    if (auto told = broken_glass(caller, target, *join); told && auditor_ != nullptr) {
-      auditor_->record(*std::move(told), {});
+    if (auto audit_entry = broken_glass(caller, target, *join); audit_entry && auditor_ != nullptr) {
+      auditor_->record(*std::move(audit_entry), {});
     }
   }
   if (!entry || auditor_ == nullptr) return engine_.submit(name, std::move(command), std::move(done));
@@ -143,7 +143,9 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
 Result<Auditor::Page> Service::audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit) {
   // The hash chain can be verified only as a whole, so the caller needs access to every target.
   if (auto ok = authorise(caller, access::Call::kReadAudit, "*"); !ok) return std::unexpected(std::move(ok.error()));
-  if (auditor_ == nullptr) return failure(ErrorCode::kNotFound, "AUDIT_MISSING", "this daemon has no audit log");
+  if (auditor_ == nullptr)
+    return failure(ErrorCode::kNotFound, "AUDIT_MISSING",
+                   "this daemon has no audit log; send the request to a syzygyd that keeps one");
   return auditor_->read(after, page(limit));
 }
 
@@ -152,7 +154,8 @@ engine::WaitId Service::get(const Caller& caller, const std::string& target, con
   auto ok = authorise(caller, access::Call::kRead, target);
   if (ok) ok = check_target(target);
   if (ok && wait.count() < 0) {
-    ok = failure(ErrorCode::kInvalidArgument, "DURATION_INVALID", "wait must not be negative", {{"field", "wait"}});
+    ok = failure(ErrorCode::kInvalidArgument, "DURATION_INVALID",
+                 "wait must not be negative; use 0 for an immediate response", {{"field", "wait"}});
   }
   if (!ok) {
     done(std::unexpected(std::move(ok.error())));

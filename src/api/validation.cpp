@@ -71,9 +71,9 @@ Checked quorum(const std::string& field, const round::Quorum& value, std::size_t
 
 Checked steps_done(const std::string& field, std::uint64_t value) {
   if (value <= kPlanStepsMax) return {};
-  return refuse(
-      "FIELD_INVALID", field,
-      field + " is " + std::to_string(value) + "; a plan has at most " + std::to_string(kPlanStepsMax) + " steps");
+  return refuse("FIELD_INVALID", field,
+                field + " is " + std::to_string(value) + "; a plan has at most " + std::to_string(kPlanStepsMax) +
+                    " steps, so send a value within the plan");
 }
 
 Checked outcome(const std::string& field, const std::optional<round::TargetOutcome>& value) {
@@ -143,7 +143,8 @@ Checked snapshot(round::Snapshot& value) {
     if (auto ok = name("snapshot.recent", "step", step.id.value); !ok) return ok;
     if (step.content.size() > kLabelBytesMax || !is_utf8(step.content)) {
       return refuse("FIELD_INVALID", "snapshot.recent",
-                    "the content of step " + printable(step.id.value) + " in snapshot.recent is not a checksum");
+                    "the content of step " + printable(step.id.value) +
+                        " in snapshot.recent is not a checksum; send the step's checksum, not its SQL");
     }
   }
   if (value.standing.size() > round::kKnownStepsMax) {
@@ -292,7 +293,7 @@ struct Checker {
     if (id.size() > kInstanceBytesMax) {
       return refuse("NAME_INVALID", field,
                     field + " has " + std::to_string(id.size()) + " bytes; the limit for an instance ID is " +
-                        std::to_string(kInstanceBytesMax));
+                        std::to_string(kInstanceBytesMax) + ", so use a shorter ID");
     }
     return name(field, "instance", id);
   }
@@ -382,7 +383,9 @@ struct Checker {
   Checked operator()(round::Remind&) const { return not_a_request(); }
 
   static Checked not_a_request() {
-    return refuse("FIELD_INVALID", "command", "this command is internal to the daemon and cannot be requested");
+    return refuse(
+        "FIELD_INVALID", "command",
+        "this command is internal to the daemon and cannot be requested; report this as a bug, with the request");
   }
 };
 

@@ -86,7 +86,8 @@ Result<Claims::Claim> Claims::put(const std::string& id, Duration time, bool set
     // After an unknown commit, the next iteration reloads the record and finds the claim or not.
     if (done->front().outcome == CommitOutcome::kCommitted) return Claim::kMine;
   }
-  return failure(ErrorCode::kUnavailable, "STORE_BUSY", "too many concurrent writes to the notification claims");
+  return failure(ErrorCode::kUnavailable, "STORE_BUSY",
+                 "too many concurrent writes to the notification claims; retrying");
 }
 
 }  // namespace syzygy::notify

@@ -20,7 +20,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "notify/claims.h"
-#include "notify/news.h"
+#include "notify/notification.h"
 #include "notify/post.h"
 
 namespace syzygy::notify {
@@ -37,13 +37,13 @@ constexpr Duration kAlertCheckMax{60'000};
 
 struct Sent {
   bool taken = false;
-  bool worth_another = false;
+  bool retryable = false;
   std::string why;
   Duration retry_after{0};
 };
 
-Sent send(const Receiver& to, const News& news, int stop) {
-  const std::string body = body_of(news, to.format);
+Sent send(const Receiver& to, const Notification& notification, int stop) {
+  const std::string body = body_of(notification, to.format);
   const std::string signature = to.secret.empty() ? "" : "Syzygy-Signature: " + signature_of(body, to.secret) + "\r\n";
   const auto proxy = proxy_for(to.url, [](const char* name) { return std::getenv(name); });
   if (!proxy) return {false, false, proxy.error().message};
@@ -52,10 +52,10 @@ Sent send(const Receiver& to, const News& news, int stop) {
   if (!reply) return {false, true, reply.error().message + via};
   const int status = reply->status;
   if (status < 300) return {true, false, ""};
-  const bool passing = status >= 500 || status == 408 || status == 425 || status == 429;
+  const bool transient = status >= 500 || status == 408 || status == 425 || status == 429;
   const std::string text = status < 400 ? "redirects are not followed; update the URL" : error_text(*reply, to.url);
-  return {false, passing, fmt::format("HTTP {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
-          passing ? retry_delay(*reply, system_now()) : Duration{0}};
+  return {false, transient, fmt::format("HTTP {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
+          transient ? retry_delay(*reply, system_now()) : Duration{0}};
 }
 
 }  // namespace
@@ -72,7 +72,7 @@ class Notifier::Line {
       const std::lock_guard lock(mutex_);
       stopping_ = true;
     }
-    came_.notify_all();
+    wake_.notify_all();
     (void)::eventfd_write(stop_, 1);
     thread_.join();
     ::close(stop_);
@@ -89,12 +89,12 @@ class Notifier::Line {
       revision = state->record.revision;
       newest_[target] = state;
     }
-    came_.notify_all();
+    wake_.notify_all();
   }
 
  private:
   struct Job {
-    News news;
+    Notification notification;
     int attempts = 0;
     Steady::time_point next;
   };
@@ -105,7 +105,7 @@ class Notifier::Line {
       std::map<std::string, engine::TargetStatePtr> newest;
       {
         std::unique_lock lock(mutex_);
-        came_.wait_until(lock, next_look(), [this] { return stopping_ || !newest_.empty(); });
+        wake_.wait_until(lock, next_look(), [this] { return stopping_ || !newest_.empty(); });
         if (stopping_) return;
         newest = std::exchange(newest_, {});
       }
@@ -127,24 +127,24 @@ class Notifier::Line {
 
   void take(const engine::TargetState& state) {
     const std::string& target = state.record.target.value;
-    std::set<std::string>& known = told_[target];
+    std::set<std::string>& known = handled_[target];
     std::set<std::string> present;
-    std::erase_if(scheduled_, [&](const News& news) { return news.target == target; });
+    std::erase_if(scheduled_, [&](const Notification& notification) { return notification.target == target; });
     std::vector<api::Alert>& alerts = alerts_[target];
     alerts = api::alerts_of(state.record, to_.waits_longer_than, alerts);
-    for (News& news : news_of(state.record, alerts)) {
-      if (!to_.wants(news.kind, target)) continue;
-      present.insert(news.id);
-      if (known.contains(news.id)) continue;
-      if (news.is_alert) {
-        present.erase(news.id);  // added when it is queued
-        scheduled_.push_back(std::move(news));
-      } else if (news.at >= began_ - kToldAfterStart) {
-        put(std::move(news));
+    for (Notification& notification : notifications_of(state.record, alerts)) {
+      if (!to_.wants(notification.kind, target)) continue;
+      present.insert(notification.id);
+      if (known.contains(notification.id)) continue;
+      if (notification.is_alert) {
+        present.erase(notification.id);  // added when it is queued
+        scheduled_.push_back(std::move(notification));
+      } else if (notification.at >= began_ - kStartupLookback) {
+        put(std::move(notification));
       }
     }
     known = std::move(present);
-    if (known.empty()) told_.erase(target);
+    if (known.empty()) handled_.erase(target);
     if (alerts.empty()) alerts_.erase(target);
   }
 
@@ -160,18 +160,18 @@ class Notifier::Line {
         ++at;
         continue;
       }
-      told_[at->target].insert(at->id);
+      handled_[at->target].insert(at->id);
       put(std::move(*at));
       at = scheduled_.erase(at);
     }
   }
 
-  void put(News news) {
-    if (jobs_.size() >= kNewsWaitingMax) {
-      give_up(jobs_.front(), "the queue is full");
+  void put(Notification notification) {
+    if (jobs_.size() >= kQueuedNotificationsMax) {
+      give_up(jobs_.front(), "the queue is full, because the receiver is slow or unreachable");
       jobs_.pop_front();
     }
-    jobs_.push_back({std::move(news), 0, Steady::now()});
+    jobs_.push_back({std::move(notification), 0, Steady::now()});
   }
 
   void work(const std::deque<Job>::iterator& due) {
@@ -179,7 +179,7 @@ class Notifier::Line {
     const Duration pause = std::min(kFirstPause * (1 << job.attempts), kPauseMax);
     read_files_again();
     Claims claims(store_, "notify/" + sha256_hex(destination_.address).substr(0, 32), claimant_);
-    const auto claim = claims.claim(job.news.id, pause + 3 * kPostTimeout);
+    const auto claim = claims.claim(job.notification.id, pause + 3 * kPostTimeout);
     if (!claim) {
       job.next = Steady::now() + kFirstPause;  // the store is unavailable
       return;
@@ -192,11 +192,11 @@ class Notifier::Line {
       job.next = Steady::now() + kPostTimeout;
       return;
     }
-    const Sent sent = send(destination_, job.news, stop_);
+    const Sent sent = send(destination_, job.notification, stop_);
     resume_at_ = Steady::now() + sent.retry_after;
-    if (!sent.taken && sent.worth_another && ++job.attempts < kAttempts) {
+    if (!sent.taken && sent.retryable && ++job.attempts < kAttempts) {
       // Otherwise another daemon would take the message over, and send it too early.
-      if (sent.retry_after > pause) (void)claims.claim(job.news.id, sent.retry_after + 3 * kPostTimeout);
+      if (sent.retry_after > pause) (void)claims.claim(job.notification.id, sent.retry_after + 3 * kPostTimeout);
       job.next = Steady::now() + pause;
       return;
     }
@@ -205,7 +205,7 @@ class Notifier::Line {
     } else {
       give_up(job, sent.why);
     }
-    (void)claims.settle(job.news.id);  // if this fails, it may be sent again
+    (void)claims.settle(job.notification.id);  // if this fails, it may be sent again
     jobs_.erase(due);
   }
 
@@ -213,13 +213,18 @@ class Notifier::Line {
     if (auto fresh = with_files_read(to_)) {
       destination_ = *std::move(fresh);
     } else if (log_) {
-      log_("reload failed, keeping the previous values: " + fresh.error().message, destination_.shown_as(), "");
+      log_("reload failed, keeping the previous values: " + fresh.error().message +
+               "; the file is read again before each delivery",
+           destination_.shown_as(), "");
     }
   }
 
   void give_up(const Job& job, const std::string& why) {
     ++of_.failed_;
-    if (log_) log_("a notification was not delivered: " + why, destination_.shown_as(), job.news.id);
+    if (log_)
+      log_("a notification was not delivered: " + why +
+               ". It will not be retried; test the receiver with syzygyd notify --test",
+           destination_.shown_as(), job.notification.id);
   }
 
   Notifier& of_;
@@ -231,16 +236,16 @@ class Notifier::Line {
   Instant began_;
 
   // Used only by this receiver's thread.
-  std::map<std::string, std::set<std::string>> told_;      // per target: IDs of current notifications already handled
+  std::map<std::string, std::set<std::string>> handled_;   // per target: IDs of current notifications already handled
   std::map<std::string, std::vector<api::Alert>> alerts_;  // per target
-  std::vector<News> scheduled_;                            // alerts that are not due yet
+  std::vector<Notification> scheduled_;                    // alerts that are not due yet
   Duration check_after_ = kAlertCheckMin;
   std::deque<Job> jobs_;
   Receiver destination_ = to_;    // with the latest contents of its files
   Steady::time_point resume_at_;  // Retry-After applies to all messages for this receiver
 
   std::mutex mutex_;
-  std::condition_variable came_;
+  std::condition_variable wake_;
   std::map<std::string, std::pair<std::string, Revision>> seen_;  // epoch and revision, to ignore stale updates
   std::map<std::string, engine::TargetStatePtr> newest_;
   bool stopping_ = false;
@@ -262,10 +267,13 @@ void Notifier::stop() { lines_.clear(); }
 int send_tests(const std::vector<Receiver>& receivers) {
   int code = 0;
   for (const Receiver& receiver : receivers) {
-    const Sent sent = send(receiver, test_news(system_now()), -1);
+    const Sent sent = send(receiver, test_notification(system_now()), -1);
     fmt::print("{}: {}\n", receiver.shown_as(), sent.taken ? "delivered" : "failed: " + sent.why);
     if (!sent.taken) code = 1;
   }
+  if (code != 0)
+    fmt::print(stderr,
+               "hint: check that each failed receiver's URL is correct and reachable, and any proxy settings.\n");
   return code;
 }
 

@@ -20,13 +20,14 @@
 namespace syzygy::notify {
 
 inline constexpr Duration kPostTimeout{10'000};
-inline constexpr std::size_t kNewsWaitingMax = 1'000;  // per receiver; beyond it the oldest is dropped
-inline constexpr Duration kToldAfterStart{600'000};    // older notifications are not sent at startup
+inline constexpr std::size_t kQueuedNotificationsMax = 1'000;  // per receiver; beyond it the oldest is dropped
+inline constexpr Duration kStartupLookback{600'000};           // older notifications are not sent at startup
 
 class Notifier {
  public:
   // `log`: one line for the log, without secrets.
-  using Log = std::function<void(const std::string& text, const std::string& receiver, const std::string& news)>;
+  using Log =
+      std::function<void(const std::string& text, const std::string& receiver, const std::string& notification)>;
   Notifier(Store& store, const std::vector<Receiver>& receivers, const Log& log);
   ~Notifier();  // stop()
 

@@ -28,7 +28,7 @@ using Trouble = boost::system::error_code;
 
 constexpr std::uint32_t kHeadBytesMax = 64 << 10;
 constexpr std::size_t kBodyBytesRead = 4 << 10;
-constexpr auto kTold = asio::as_tuple(asio::use_awaitable);
+constexpr auto kAwaitTuple = asio::as_tuple(asio::use_awaitable);
 
 std::unexpected<Error> not_sent(std::string why) {
   return failure(ErrorCode::kUnavailable, "POST_FAILED", std::move(why));
@@ -84,10 +84,10 @@ asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket,
   late = "timed out resolving the host name; check DNS on the daemon's host";
   const auto lookup = look_up(url);
   Watched answer(io, lookup->done);
-  co_await answer.readable(kTold);
+  co_await answer.readable(kAwaitTuple);
   std::uint64_t came = 0;  // reading it makes the thread's results visible
   if (::read(lookup->done, &came, sizeof came) != sizeof came) co_return not_sent(late);
-  late = "timed out waiting for a response";
+  late = "timed out waiting for a response; check that the receiver is reachable from the daemon's host";
   if (lookup->error != 0) {
     co_return not_sent(std::string("cannot resolve the host name: ") + ::gai_strerror(lookup->error) +
                        "; check the host name and DNS on the daemon's host");
@@ -98,8 +98,8 @@ asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket,
     place.resize(one->ai_addrlen);
     std::memcpy(place.data(), one->ai_addr, one->ai_addrlen);
   }
-  const auto [trouble, to] = co_await asio::async_connect(socket, places, kTold);
-  if (trouble) co_return not_sent(trouble.message());
+  const auto [io_error, to] = co_await asio::async_connect(socket, places, kAwaitTuple);
+  if (io_error) co_return not_sent(io_error.message());
   co_return Result<void>();
 }
 
@@ -110,28 +110,28 @@ asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, co
     ::X509_VERIFY_PARAM_set1_host(expected, url.host.data(), url.host.size());
     SSL_set_tlsext_host_name(stream.native_handle(), url.host.c_str());
   }
-  const auto [trouble] = co_await stream.async_handshake(asio::ssl::stream_base::client, kTold);
-  if (!trouble) co_return Result<void>();
+  const auto [io_error] = co_await stream.async_handshake(asio::ssl::stream_base::client, kAwaitTuple);
+  if (!io_error) co_return Result<void>();
   const long verdict = ::SSL_get_verify_result(stream.native_handle());
   if (verdict == X509_V_OK)
-    co_return not_sent("TLS handshake failed: " + trouble.message() + "; check the URL's scheme and port");
+    co_return not_sent("TLS handshake failed: " + io_error.message() + "; check the URL's scheme and port");
   co_return not_sent(std::string("certificate verification failed: ") + ::X509_verify_cert_error_string(verdict) +
                      "; check the receiver's certificate, or set ca_file for a private CA");
 }
 
-std::unexpected<Error> no_reply(const Trouble& trouble) {
-  if (trouble == http::error::end_of_stream || trouble == asio::ssl::error::stream_truncated) {
+std::unexpected<Error> no_reply(const Trouble& io_error) {
+  if (io_error == http::error::end_of_stream || io_error == asio::ssl::error::stream_truncated) {
     return not_sent("the connection was closed without a response; check the URL's scheme and port");
   }
-  const bool of_http = trouble.category() == http::make_error_code(http::error::bad_version).category();
-  return not_sent(of_http ? "the response is not HTTP; check the URL's scheme and port" : trouble.message());
+  const bool of_http = io_error.category() == http::make_error_code(http::error::bad_version).category();
+  return not_sent(of_http ? "the response is not HTTP; check the URL's scheme and port" : io_error.message());
 }
 
 // Fills `reply` as it arrives, so that the status is known even if the body never comes.
 template <class Stream>
 asio::awaitable<Result<void>> ask(Stream& stream, std::string_view request, Reply& reply) {
-  if (const auto [trouble, sent] = co_await asio::async_write(stream, asio::buffer(request), kTold); trouble) {
-    co_return not_sent(trouble.message());
+  if (const auto [io_error, sent] = co_await asio::async_write(stream, asio::buffer(request), kAwaitTuple); io_error) {
+    co_return not_sent(io_error.message());
   }
   boost::beast::flat_buffer buffer(kHeadBytesMax);
   std::optional<http::response_parser<http::buffer_body>> answer;
@@ -139,8 +139,8 @@ asio::awaitable<Result<void>> ask(Stream& stream, std::string_view request, Repl
     answer.emplace();
     answer->header_limit(kHeadBytesMax);
     answer->body_limit(std::numeric_limits<std::uint64_t>::max());
-    const auto [trouble, read] = co_await http::async_read_header(stream, buffer, *answer, kTold);
-    if (trouble) co_return no_reply(trouble);
+    const auto [io_error, read] = co_await http::async_read_header(stream, buffer, *answer, kAwaitTuple);
+    if (io_error) co_return no_reply(io_error);
   }
   reply.status = static_cast<int>(answer->get().result_int());
   reply.retry_after = std::string(answer->get()[http::field::retry_after]);
@@ -148,7 +148,7 @@ asio::awaitable<Result<void>> ask(Stream& stream, std::string_view request, Repl
   std::string body(kBodyBytesRead, '\0');
   answer->get().body().data = body.data();
   answer->get().body().size = body.size();
-  co_await http::async_read(stream, buffer, *answer, kTold);
+  co_await http::async_read(stream, buffer, *answer, kAwaitTuple);
   reply.body = body.substr(0, body.size() - answer->get().body().size);
   co_return Result<void>();
 }
@@ -210,8 +210,8 @@ Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::strin
   const char* late = "";
   const char* stops = "the daemon is shutting down";
   const auto end = [&](const char*& why) {
-    return [&](const Trouble& trouble) {
-      if (trouble || !cut_short.empty()) return;
+    return [&](const Trouble& io_error) {
+      if (io_error || !cut_short.empty()) return;
       cut_short = why;
       cancel.emit(asio::cancellation_type::terminal);
     };

@@ -27,9 +27,11 @@ Result<std::string> read_text(const std::string& key, const std::string& path) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"), &std::fclose);
   if (file) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
   if (!file || std::ferror(file.get()) != 0) {
-    return unusable(key, path, "cannot be read: " + std::generic_category().message(errno));
+    return unusable(
+        key, path,
+        "cannot be read: " + std::generic_category().message(errno) + "; check the path and its permissions");
   }
-  if (bytes.size() > kBytesMax) return unusable(key, path, "is larger than 1 MiB");
+  if (bytes.size() > kBytesMax) return unusable(key, path, "is larger than 1 MiB; check the path");
   auto text = decode_text(bytes);
   if (!text) return unusable(key, path, text.error());
   return *std::move(text);
@@ -83,17 +85,18 @@ Result<Url> read_url(std::string_view text) {
   std::string_view port;
   if (place.starts_with('[')) {
     const auto end = place.find(']');
-    if (end == std::string_view::npos) return no_url("has no ] after its IPv6 address");
+    if (end == std::string_view::npos)
+      return no_url("has no ] after its IPv6 address; write it as http://[::1]:8080/PATH");
     url.host = place.substr(1, end - 1);
     port = place.substr(end + 1);
   } else {
     url.host = place.substr(0, place.find(':'));
     port = place.substr(url.host.size());
   }
-  if (url.host.empty()) return no_url("has no host");
+  if (url.host.empty()) return no_url("has no host; write it as https://HOST/PATH");
   if (!port.empty() && (port.size() < 2 || port.size() > 6 || port[0] != ':' ||
                         port.find_first_not_of("0123456789", 1) != std::string_view::npos)) {
-    return no_url("has an invalid port");
+    return no_url("has an invalid port; use a number from 1 to 65535");
   }
   url.port = port.empty() ? (url.tls ? "443" : "80") : std::string(port.substr(1));
   return url;

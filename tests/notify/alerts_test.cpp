@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "notify/news.h"
+#include "notify/notification.h"
 #include "round/step.h"
 
 namespace syzygy::notify {
@@ -82,8 +82,8 @@ class Alerts : public testing::Test {
   // The kinds of notification that are sent if nothing changes for `time`.
   [[nodiscard]] Kinds sent_within(Duration time) const {
     Kinds kinds;
-    for (const News& news : news_of(record_, alerts_)) {
-      if (news.at <= now_ + time) kinds.emplace(to_string(news.kind));
+    for (const Notification& notification : notifications_of(record_, alerts_)) {
+      if (notification.at <= now_ + time) kinds.emplace(to_string(notification.kind));
     }
     return kinds;
   }
@@ -122,7 +122,8 @@ TEST_F(Alerts, OldCodeClosesTheGateAndTheAdviceDoesNotOverrideIt) {
   run(vote("eu", "v42", {drop("0003")}, 1));
   EXPECT_EQ(sent_within(0s), Kinds{"gate"});
   EXPECT_EQ(sent_within(15min), (Kinds{"gate", "waits"}));
-  for (const News& news : news_of(record_, alerts_)) EXPECT_EQ(news.command, "syzygy presence --target orders");
+  for (const Notification& notification : notifications_of(record_, alerts_))
+    EXPECT_EQ(notification.command, "syzygy presence --target orders");
 }
 
 TEST_F(Alerts, AReadyStepWithoutAnApplierIsStuckAndOtherEventsDoNotPostponeThat) {

@@ -1,10 +1,10 @@
-// What is news, what is sent of it, and who sends it.
+// Which notifications a state yields, what they contain, and which daemon sends them.
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "notify/claims.h"
-#include "notify/news.h"
+#include "notify/notification.h"
 #include "notify/proxy.h"
 #include "notify/reply.h"
 #include "store/memory.h"
@@ -30,30 +30,30 @@ round::Record record_with(round::State state) {
   return record;
 }
 
-std::vector<News> news_after(const round::Record& record, Duration patience) {
-  return news_of(record, api::alerts_of(record, patience));
+std::vector<Notification> notifications_after(const round::Record& record, Duration patience) {
+  return notifications_of(record, api::alerts_of(record, patience));
 }
 
 std::vector<std::string> ids_of(const round::Record& record) {
   std::vector<std::string> ids;
-  for (const News& news : news_after(record, Duration{60'000})) ids.push_back(news.id);
+  for (const Notification& notification : notifications_after(record, Duration{60'000})) ids.push_back(notification.id);
   return ids;
 }
 
-TEST(News, EachStateIsNewsOfItsKind) {
+TEST(Notification, EachStateNotifiesWithItsKind) {
   using Ids = std::vector<std::string>;
   EXPECT_EQ(ids_of(record_with(round::State::kSucceeded)), Ids{"applied/r1"});
   EXPECT_EQ(ids_of(record_with(round::State::kFailed)), Ids{"failed/r1"});
   EXPECT_EQ(ids_of(record_with(round::State::kIndeterminate)), Ids{"indeterminate/r1"});
   EXPECT_EQ(ids_of(record_with(round::State::kExpired)), Ids{});
-  const auto waits = news_after(record_with(round::State::kGathering), Duration{60'000});
+  const auto waits = notifications_after(record_with(round::State::kGathering), Duration{60'000});
   ASSERT_EQ(waits.size(), 1U);
   EXPECT_EQ(waits[0].id, "waits/r1");
   EXPECT_EQ(waits[0].at, Instant{110'000});
   EXPECT_FALSE(waits[0].text.empty());
 }
 
-TEST(News, ALostApplierIsNewsOnceForEachRun) {
+TEST(Notification, ALostApplierNotifiesOncePerRun) {
   round::Record record = record_with(round::State::kApplying);
   round::Round& r = record.rounds[0];
   r.grant = round::Grant{};
@@ -69,26 +69,26 @@ TEST(News, ALostApplierIsNewsOnceForEachRun) {
   r.grant->token = Token{8};
   ASSERT_EQ(ids_of(record), std::vector<std::string>{"lost/r1/7"});
   r.grant->party = PartyName{"us"};
-  const std::string text = news_after(record, Duration{0}).front().text;
+  const std::string text = notifications_after(record, Duration{0}).front().text;
   EXPECT_TRUE(text.starts_with("The applier eu ")) << text;
 }
 
-TEST(News, AnIndeterminateRoundOffersBothOutcomes) {
-  const auto news = news_after(record_with(round::State::kIndeterminate), Duration{0});
-  ASSERT_EQ(news.size(), 1U);
-  EXPECT_NE(news[0].text.find("--as succeeded"), std::string::npos) << news[0].text;
-  EXPECT_NE(news[0].text.find("--as failed"), std::string::npos) << news[0].text;
+TEST(Notification, AnIndeterminateRoundOffersBothOutcomes) {
+  const auto notifications = notifications_after(record_with(round::State::kIndeterminate), Duration{0});
+  ASSERT_EQ(notifications.size(), 1U);
+  EXPECT_NE(notifications[0].text.find("--as succeeded"), std::string::npos) << notifications[0].text;
+  EXPECT_NE(notifications[0].text.find("--as failed"), std::string::npos) << notifications[0].text;
 }
 
-TEST(News, SlackReadsNoMarksOfOthers) {
-  News news = test_news(Instant{0});
-  news.text = "a < b & <!channel>";
-  const std::string body = body_of(news, Format::kSlack);
+TEST(Notification, SlackReadsNoMarksOfOthers) {
+  Notification notification = test_notification(Instant{0});
+  notification.text = "a < b & <!channel>";
+  const std::string body = body_of(notification, Format::kSlack);
   EXPECT_NE(body.find("a &lt; b &amp; &lt;!channel&gt;"), std::string::npos) << body;
-  EXPECT_NE(body_of(news, Format::kJson).find(R"("at":"1970-01-01T00:00:00Z")"), std::string::npos);
+  EXPECT_NE(body_of(notification, Format::kJson).find(R"("at":"1970-01-01T00:00:00Z")"), std::string::npos);
 }
 
-TEST(News, TheSignatureIsHmacSha256) {  // RFC 4231, test case 2
+TEST(Notification, TheSignatureIsHmacSha256) {  // RFC 4231, test case 2
   EXPECT_EQ(signature_of("what do ya want for nothing?", "Jefe"),
             "sha256=5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
 }

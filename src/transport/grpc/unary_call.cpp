@@ -26,7 +26,8 @@ void UnaryCall::answer_on(Fanout& threads, Write write) {
       const Result<void> written = write();
       self->Finish(written ? grpc::Status::OK : to_status(written.error()));
     } catch (const std::exception& e) {
-      self->Finish({grpc::StatusCode::INTERNAL, std::string("The response could not be written: ") + e.what()});
+      self->Finish({grpc::StatusCode::INTERNAL, std::string("The response could not be written: ") + e.what() +
+                                                    ". Report this as a bug, with the daemon's version and log."});
     }
   });
 }

@@ -105,7 +105,9 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
     try {
       Queue::encode(context_, *item, &message_);
     } catch (const std::exception& e) {
-      return finish({grpc::StatusCode::INTERNAL, std::string("The state could not be written: ") + e.what()}, true);
+      return finish({grpc::StatusCode::INTERNAL, std::string("The state could not be written: ") + e.what() +
+                                                     ". Report this as a bug, with the daemon's version and log."},
+                    true);
     }
     this->StartWrite(&message_);
   }

@@ -242,7 +242,9 @@ bool Connection::on_head() {
   http_1_0_ = head.http_1_0;
   keep_alive_ = head.keep_alive;
   if (head.hosts > 1 || (head.hosts == 0 && !head.http_1_0)) {
-    refuse(plain_problem(400, "HOST_MISSING", "An HTTP/1.1 request must have exactly one Host header."), true);
+    refuse(plain_problem(400, "HOST_MISSING",
+                         "An HTTP/1.1 request must have exactly one Host header. Add it, or remove the duplicates."),
+           true);
     return false;
   }
   if (const auto problem = refuse_origin(head.hosts == 0 ? "localhost" : head.host, head.origin, common.guarded,

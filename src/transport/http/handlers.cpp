@@ -254,8 +254,10 @@ struct Handlers::Impl {
     if (!request.last_event_id.empty()) {
       const auto last = parse_event_id(request.last_event_id);
       if (!last) {
-        return ticket.respond(answer_error(invalid(
-            "EVENT_ID_INVALID", "Last-Event-ID is invalid: it must have the form EPOCH-REVISION.", "Last-Event-ID")));
+        return ticket.respond(answer_error(invalid("EVENT_ID_INVALID",
+                                                   "Last-Event-ID is invalid: it must have the form EPOCH-REVISION. "
+                                                   "Send the id of the last event received, or omit the header.",
+                                                   "Last-Event-ID")));
       }
       seen = *last;
     }
@@ -359,8 +361,12 @@ struct Handlers::Impl {
       }
       return ticket.respond(respond_with(std::move(text), kText));
     }
-    Problem problem{503, "NOT_READY",     health.why.empty() ? "The store is not responding." : health.why,
-                    {},  Duration{1'000}, {}};
+    Problem problem{503,
+                    "NOT_READY",
+                    health.why.empty() ? "The store is not responding. Check it with syzygyd store check." : health.why,
+                    {},
+                    Duration{1'000},
+                    {}};
     if (!health.store.empty()) problem.metadata["store"] = health.store;
     ticket.respond(respond_with(problem));
   }

@@ -20,20 +20,20 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   Progress advance(std::string_view bytes, std::size_t& used) {
     used = 0;
     if (is_done()) return Progress::kDone;
-    if (!got_some() && !passed_over_ && bytes == "\r") return Progress::kMore;
+    if (!got_some() && !skipped_blank_line_ && bytes == "\r") return Progress::kMore;
     // Left over from the previous request; RFC 9112, 2.2.
-    if (!got_some() && !passed_over_ && bytes.starts_with("\r\n")) {
-      passed_over_ = true;
+    if (!got_some() && !skipped_blank_line_ && bytes.starts_with("\r\n")) {
+      skipped_blank_line_ = true;
       const Progress progress = advance(bytes.substr(2), used);
       used += 2;
       return progress;
     }
     beast::error_code error;
-    if (!told_) {
+    if (!header_done_) {
       eager(false);
       used = put(boost::asio::const_buffer(bytes.data(), bytes.size()), error);
       if (!error && is_header_done()) {
-        told_ = true;
+        header_done_ = true;
         head_.keep_alive = keep_alive();
         head_.has_body = !is_done() && (chunked() || content_length().value_or(0) > 0);
         if (const auto length = content_length()) head_.content_length = *length;
@@ -76,7 +76,7 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   void on_field_impl(beast::http::field name, beast::string_view name_text, beast::string_view value,
                      beast::error_code& error) override {
     using beast::http::field;
-    if (told_) return;  // trailers are ignored
+    if (header_done_) return;  // trailers are ignored
     switch (name) {
       case field::host:
         ++head_.hosts;
@@ -124,17 +124,18 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
 
   void explain(const beast::error_code& failure, std::string_view bytes) {
     using Problem = beast::http::error;
-    if (!told_ && bytes.starts_with("PRI * HTTP/2.0")) {
+    if (!header_done_ && bytes.starts_with("PRI * HTTP/2.0")) {
       problem_ = plain_problem(505, "HTTP_VERSION_UNSUPPORTED",
                                "This port serves HTTP/1.1. Use the gRPC port (7411 by default) for gRPC.");
-    } else if (!told_ && bytes.starts_with("\x16\x03")) {
+    } else if (!header_done_ && bytes.starts_with("\x16\x03")) {
       problem_ = plain_problem(400, "REQUEST_MALFORMED",
                                "This port serves plain HTTP, but received a TLS handshake. Use http://.");
     } else if (failure == Problem::bad_version) {
       problem_ = plain_problem(505, "HTTP_VERSION_UNSUPPORTED", "Unsupported HTTP version. Use HTTP/1.1 or HTTP/1.0.");
     } else if (unknown_coding_) {
       problem_ =
-          plain_problem(501, "TRANSFER_CODING_UNKNOWN", "Unsupported Transfer-Encoding. Only chunked is supported.");
+          plain_problem(501, "TRANSFER_CODING_UNKNOWN",
+                        "Unsupported Transfer-Encoding. Only chunked is supported; use it, or send Content-Length.");
     } else if (failure == Problem::header_limit) {
       problem_ =
           plain_problem(431, "HEADER_TOO_LARGE",
@@ -145,14 +146,16 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
           413, "BODY_TOO_LARGE",
           fmt::format("The request body exceeds the limit of {} bytes. Send a smaller request.", body_max_));
     } else {
-      problem_ = plain_problem(400, "REQUEST_MALFORMED",
-                               fmt::format("This is not well-formed HTTP/1.1: {}.", failure.message()));
+      problem_ =
+          plain_problem(400, "REQUEST_MALFORMED",
+                        fmt::format("This is not well-formed HTTP/1.1: {}. Check the client and any proxy in between.",
+                                    failure.message()));
     }
   }
 
   const std::size_t body_max_;
-  bool told_ = false;
-  bool passed_over_ = false;  // an empty line
+  bool header_done_ = false;
+  bool skipped_blank_line_ = false;  // an empty line
   bool unknown_coding_ = false;
 };
 

@@ -114,13 +114,14 @@ std::optional<Problem> read_query(std::string_view text, Match& match) {
       for (const auto& k : known) {
         if (!k.empty()) list += (list.empty() ? "" : ", ") + std::string(k);
       }
-      return Problem{400,
-                     "QUERY_UNKNOWN",
-                     fmt::format("{} has no query parameter \"{}\"{}.", match.route->pattern, printable(*key),
-                                 list.empty() ? "; it takes none" : "; it takes " + list),
-                     {{"parameter", printable(*key)}},
-                     {},
-                     {}};
+      return Problem{
+          400,
+          "QUERY_UNKNOWN",
+          fmt::format("{} has no query parameter \"{}\"{}. Remove or correct the parameter.", match.route->pattern,
+                      printable(*key), list.empty() ? "; it takes none" : "; it takes " + list),
+          {{"parameter", printable(*key)}},
+          {},
+          {}};
     }
     if (match.parameter(name)) {
       return Problem{400,

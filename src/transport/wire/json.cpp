@@ -19,8 +19,10 @@ Result<void> from_json(std::string_view json, google::protobuf::Message* message
   message->Clear();
   if (json.find_first_not_of(" \t\r\n") == std::string_view::npos) return {};
   const auto refuse = [&](std::string_view why) {
-    return failure(ErrorCode::kInvalidArgument, "JSON_INVALID",
-                   fmt::format("The request body is not a valid JSON {}: {}", message->GetDescriptor()->name(), why));
+    return failure(
+        ErrorCode::kInvalidArgument, "JSON_INVALID",
+        fmt::format("The request body is not a valid JSON {}: {}{} Check it against the schema in /openapi.yaml.",
+                    message->GetDescriptor()->name(), why, why.ends_with('.') ? "" : "."));
   };
   if (!is_utf8(json)) return refuse("it is not UTF-8.");
   const auto status =

@@ -74,7 +74,8 @@ Result<std::vector<Step>> steps_of(const google::protobuf::RepeatedPtrField<v1::
                                    const std::string& field) {
   // Check before copying: a request of 8 MiB can hold millions of empty steps.
   if (std::cmp_greater(messages.size(), kPlanStepsMax)) {
-    return invalid(field, fmt::format("{} steps; at most {} are allowed", messages.size(), kPlanStepsMax));
+    return invalid(field,
+                   fmt::format("{} steps; at most {} are allowed, so send fewer", messages.size(), kPlanStepsMax));
   }
   std::vector<Step> steps;
   steps.reserve(static_cast<std::size_t>(messages.size()));
@@ -115,7 +116,8 @@ Result<round::Quorum> quorum_of(const v1::Quorum& message, const std::string& fi
   round::Quorum quorum;
   for (const std::string& party : message.roster()) {
     if (!quorum.roster.insert(PartyName(party)).second) {
-      return invalid(field + ".roster", fmt::format("it names a party twice (\"{}\")", printable(party)));
+      return invalid(field + ".roster",
+                     fmt::format("it names a party twice (\"{}\"); list each party once", printable(party)));
     }
   }
   quorum.parties = message.parties();
@@ -161,7 +163,8 @@ Result<round::TargetOutcome> target_outcome_of(const v1::TargetOutcome& message,
 Result<std::vector<round::ListedStep>> listed_steps_of(
     const google::protobuf::RepeatedPtrField<v1::ListedStep>& messages, const std::string& field) {
   if (std::cmp_greater(messages.size(), kPlanStepsMax)) {
-    return invalid(field, fmt::format("it has {} steps, and the limit is {}", messages.size(), kPlanStepsMax));
+    return invalid(field,
+                   fmt::format("it has {} steps, and the limit is {}; send fewer", messages.size(), kPlanStepsMax));
   }
   std::vector<round::ListedStep> steps;
   steps.reserve(static_cast<std::size_t>(messages.size()));
@@ -250,7 +253,8 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
     case v1::Finding::KIND_OUTCOME:
       finding.kind = Kind::kOutcome;
       if (!message.has_outcome())
-        return missing("finding.outcome", "KIND_OUTCOME requires the outcome recorded in the target");
+        return missing("finding.outcome",
+                       "KIND_OUTCOME requires the outcome recorded in the target; send that outcome");
       break;
     case v1::Finding::KIND_BEGUN:
       finding.kind = Kind::kBegun;
@@ -274,7 +278,8 @@ Result<round::Finding> finding_of(const v1::Finding& message) {
   }
   if (std::cmp_greater(message.committed_size(), kPlanStepsMax)) {
     return invalid("finding.committed",
-                   fmt::format("{} steps; at most {} are allowed", message.committed_size(), kPlanStepsMax));
+                   fmt::format("{} steps; at most {} are allowed, so send only steps of the round's plan",
+                               message.committed_size(), kPlanStepsMax));
   }
   for (const std::string& step : message.committed()) finding.committed.emplace_back(step);
   finding.sessions_gone = message.sessions_gone();
@@ -374,7 +379,8 @@ Result<TargetCommand> to_command(const v1::ConfirmRequest& request) {
   switch (request.claim()) {
     case v1::ConfirmRequest::CLAIM_COMPLETE:
       confirm.claim = round::Claim::kComplete;
-      if (!request.has_finding()) return missing("finding", "CLAIM_COMPLETE requires it");
+      if (!request.has_finding())
+        return missing("finding", "CLAIM_COMPLETE requires it; send what the applier found in the target");
       break;
     case v1::ConfirmRequest::CLAIM_REFUSED:
       confirm.claim = round::Claim::kRefused;
@@ -569,13 +575,14 @@ Result<TargetCommand> to_command(const v1::SetTargetRequest& request) {
     set.known_only = !request.new_name();
     if (set.reason.empty()) set.reason = request.excuse().reason();
   } else if (request.has_excuse_for()) {
-    return missing("excuse.party", "excuse_for requires the party to excuse");
+    return missing("excuse.party", "excuse_for requires the party to excuse; set its name");
   }
   if (request.has_rebind()) {
     set.rebind = binding_of(request.rebind());
     if (!set.rebind) return missing("rebind", "set the identity of the target's new database");
   }
-  if (request.archive() && request.unarchive()) return invalid("unarchive", "it cannot be combined with archive");
+  if (request.archive() && request.unarchive())
+    return invalid("unarchive", "it cannot be combined with archive; set only one of them");
   if (request.archive() || request.unarchive()) set.archive = request.archive();
   if (!set.change_pin && !set.excuse && !set.rebind && !set.archive) {
     return missing("pin", "set at least one of pin, excuse, rebind, archive and unarchive");
@@ -623,8 +630,10 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
   set.exempt = PartyName(request.exempt());
   set.exempt_for = exempt_for;
   set.confirm_unreported = request.confirm_unreported();
-  if (request.open() && request.close()) return invalid("close", "it cannot be combined with open");
-  if (request.pause() && request.resume()) return invalid("resume", "it cannot be combined with pause");
+  if (request.open() && request.close())
+    return invalid("close", "it cannot be combined with open; set only one of them");
+  if (request.pause() && request.resume())
+    return invalid("resume", "it cannot be combined with pause; set only one of them");
   set.close = request.close();
   if (request.pause() || request.resume()) set.pause = request.pause();
   if (request.has_expire_after()) {

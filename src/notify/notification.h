@@ -1,5 +1,5 @@
-// news.h - derives notifications from a target's state. Pure: the same input yields the same notifications with the
-// same IDs, on every daemon.
+// notification.h - derives notifications from a target's state. Pure: the same input yields the same notifications with
+// the same IDs, on every daemon.
 #pragma once
 
 #include <span>
@@ -13,7 +13,7 @@
 
 namespace syzygy::notify {
 
-struct News {
+struct Notification {
   std::string id;  // "failed/ROUND": the same at every daemon
   Kind kind = Kind::kTest;
   std::string target;
@@ -25,12 +25,12 @@ struct News {
 };
 
 // The outcomes of the record's rounds, and `alerts`, which must be the record's.
-std::vector<News> news_of(const round::Record& record, std::span<const api::Alert> alerts);
+std::vector<Notification> notifications_of(const round::Record& record, std::span<const api::Alert> alerts);
 
-News test_news(Instant now);
+Notification test_notification(Instant now);
 
 // The request body and its signature.
-std::string body_of(const News& news, Format format);
+std::string body_of(const Notification& notification, Format format);
 std::string signature_of(std::string_view body, const std::string& secret);  // "sha256=HEX"
 
 }  // namespace syzygy::notify

@@ -1,4 +1,4 @@
-#include "notify/news.h"
+#include "notify/notification.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -35,14 +35,15 @@ Kind kind_of(const api::Alert& alert) {
   return Kind::kStuck;
 }
 
-News make_news(const round::Record& record, Kind kind, const std::string& occurrence, const api::Cause& cause) {
-  News news;
-  news.id = fmt::format("{}/{}", to_string(kind), occurrence);
-  news.kind = kind;
-  news.target = record.target.value;
-  news.text = cause.text;
-  if (!cause.next.empty()) news.command = cause.next.front().command;
-  return news;
+Notification make_notification(const round::Record& record, Kind kind, const std::string& occurrence,
+                               const api::Cause& cause) {
+  Notification notification;
+  notification.id = fmt::format("{}/{}", to_string(kind), occurrence);
+  notification.kind = kind;
+  notification.target = record.target.value;
+  notification.text = cause.text;
+  if (!cause.next.empty()) notification.command = cause.next.front().command;
+  return notification;
 }
 
 // A run started and never reported its outcome, whether or not a successor has been elected.
@@ -111,23 +112,25 @@ std::string_view headline(Kind kind) {
 
 }  // namespace
 
-std::vector<News> news_of(const round::Record& record, std::span<const api::Alert> alerts) {
-  std::vector<News> all;
+std::vector<Notification> notifications_of(const round::Record& record, std::span<const api::Alert> alerts) {
+  std::vector<Notification> all;
   for (const api::Alert& alert : alerts) {
-    News news = make_news(record, kind_of(alert), alert.occurrence, api::explain(record, alert));
-    news.round = alert.round.value;
-    news.at = alert.from;
-    news.is_alert = true;
-    all.push_back(std::move(news));
+    Notification notification =
+        make_notification(record, kind_of(alert), alert.occurrence, api::explain(record, alert));
+    notification.round = alert.round.value;
+    notification.at = alert.from;
+    notification.is_alert = true;
+    all.push_back(std::move(notification));
   }
   for (const round::Round& r : record.rounds) {
     const auto add = [&](Kind kind, Instant at, const std::string& which = {}) {
       const api::Cause cause = api::cause_of(record, r);
-      News news = make_news(record, kind, r.id.value + (which.empty() ? "" : "/" + which), cause);
-      news.round = r.id.value;
-      news.text = text_of(kind, r, cause);
-      news.at = at;
-      all.push_back(std::move(news));
+      Notification notification =
+          make_notification(record, kind, r.id.value + (which.empty() ? "" : "/" + which), cause);
+      notification.round = r.id.value;
+      notification.text = text_of(kind, r, cause);
+      notification.at = at;
+      all.push_back(std::move(notification));
     };
     if (lost_its_applier(r)) add(Kind::kLost, record.now, std::to_string(r.last_run->token.value));
     if (r.state == State::kFailed) add(Kind::kFailed, r.ended_at);
@@ -140,29 +143,29 @@ std::vector<News> news_of(const round::Record& record, std::span<const api::Aler
   return all;
 }
 
-News test_news(Instant now) {
-  News news;
-  news.id = fmt::format("test/{}", now.ms);
-  news.target = "syzygyd";
-  news.text = "This is a test notification from syzygyd.";
-  news.at = now;
-  return news;
+Notification test_notification(Instant now) {
+  Notification notification;
+  notification.id = fmt::format("test/{}", now.ms);
+  notification.target = "syzygyd";
+  notification.text = "This is a test notification from syzygyd.";
+  notification.at = now;
+  return notification;
 }
 
-std::string body_of(const News& news, Format format) {
+std::string body_of(const Notification& notification, Format format) {
   if (format == Format::kSlack) {
-    std::string text =
-        fmt::format("*{}* {}: {}", for_slack(legible(news.target)), headline(news.kind), for_slack(legible(news.text)));
-    if (!news.command.empty()) text += "\n```" + for_slack(news.command) + "```";
+    std::string text = fmt::format("*{}* {}: {}", for_slack(legible(notification.target)), headline(notification.kind),
+                                   for_slack(legible(notification.text)));
+    if (!notification.command.empty()) text += "\n```" + for_slack(notification.command) + "```";
     return boost::json::serialize(boost::json::object{{"text", text}});
   }
-  return boost::json::serialize(boost::json::object{{"id", news.id},
-                                                    {"kind", to_string(news.kind)},
-                                                    {"target", news.target},
-                                                    {"round", news.round},
-                                                    {"text", news.text},
-                                                    {"command", news.command},
-                                                    {"at", utc(news.at)}});
+  return boost::json::serialize(boost::json::object{{"id", notification.id},
+                                                    {"kind", to_string(notification.kind)},
+                                                    {"target", notification.target},
+                                                    {"round", notification.round},
+                                                    {"text", notification.text},
+                                                    {"command", notification.command},
+                                                    {"at", utc(notification.at)}});
 }
 
 std::string signature_of(std::string_view body, const std::string& secret) {
