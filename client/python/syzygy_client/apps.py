@@ -50,5 +50,11 @@ def check_presence(**_: Any) -> List[checks.CheckMessage]:
         if found is not None:
             found.attended()
     except ConfigurationError as error:
-        return [checks.Warning(f"This release cannot be reported to the release gate: {error}", id="syzygy_client.W002")]
+        return [
+            checks.Warning(
+                f"This release cannot be reported to the release gate: {error}",
+                hint="Correct the setting and restart the application.",
+                id="syzygy_client.W002",
+            )
+        ]
     return []

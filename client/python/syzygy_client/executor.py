@@ -283,7 +283,9 @@ class Run:
         own = self._target.database.connection
         others = [one.alias for one in connections.all(initialized_only=True) if one is not own and one.connection is not None]
         if guard.started and not repeatable and others:
-            self._warn(f"{step.id} is not run again: its writes through the connection {others[0]!r}, if any, were not rolled back")
+            self._warn(
+                f"{step.id} is not run again: its writes through the connection {others[0]!r}, if any, were not rolled back. Check them, then rerun this command"
+            )
             raise error
         return False
 

@@ -120,7 +120,8 @@ class Target:
                 # An object that another process has just made, or a lock that it holds: look again.
                 if time.monotonic() > until or not (is_lock_timeout(error) or is_made_already(error)):
                     raise RoundEnded(
-                        f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}{self._db.grant(error)}",
+                        f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}"
+                        + (self._db.grant(error) or ". Fix the error, then rerun this command"),
                         EXIT_DATABASE,
                     ) from error
             if time.monotonic() > until:

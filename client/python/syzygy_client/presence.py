@@ -304,7 +304,11 @@ class Presence:
             self._place = None
             if self._rounds.instance_file:
                 named = self._rounds.link.named("instance_file")
-                log.warning("%s cannot be used, so each process reports separately: %s", named, error)
+                log.warning(
+                    "%s cannot be used, so each process reports separately: %s. Set it to a path that the application can write",
+                    named,
+                    error,
+                )
         self._instance = uuid.uuid4().hex
 
     def _find_place(self) -> Place:
@@ -422,7 +426,7 @@ def _begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
             return
         _presence = Presence(found)
     except SyzygyError as error:
-        log.warning("this release is not reported to the daemon: %s", error)
+        log.warning("this release is not reported to the daemon: %s. Correct that and restart the application", error)
         return
     atexit.register(_presence.leave)
     _leave_with_uvicorn(_presence.leave)

@@ -250,7 +250,7 @@ class Session:
                 lambda body: self._daemon.ask(f"{self._base}/join", body, patience=LEAVE_SECONDS),
             )
         except Trouble as trouble:
-            self._warn(f"no migration is pending; could not report that to the daemon: {trouble}")
+            self._warn(f"no migration is pending; could not report that to the daemon: {trouble}. No action is needed")
             return Applied("nothing to do: no migration is pending", nothing_pending=True)
         return self._joined_with(answer, sent_at)
 
@@ -298,7 +298,8 @@ class Session:
         """That success is not this database's: it was restored or made anew since. What this process remembers names that round."""
         if now() >= self._deadline:
             raise RoundEnded(
-                f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round", rules.EXIT_ELSEWHERE
+                f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round. Check that every cluster uses the same database, then rerun this command",
+                rules.EXIT_ELSEWHERE,
             )
         self._looked, self._member = True, False
         time.sleep(1.0)
@@ -395,7 +396,7 @@ class Session:
         try:
             answer = self._deliver("confirm", body, "could not confirm the claim", REPORT_SECONDS)
         except Refused as refused:
-            self._warn(f"the daemon refused the claim: {refused}")
+            self._warn(f"the daemon refused the claim: {refused}. This process applies nothing for now; syzygy status shows the round")
             answer = {}
         with self._lock:
             self._merge(answer.get("target") or {})

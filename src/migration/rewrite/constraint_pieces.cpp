@@ -60,7 +60,7 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   if (foreign && is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": a foreign key on a partitioned table cannot be NOT VALID, so the statement is unchanged and "
-                     "scans each partition under its lock");
+                     "scans each partition under its lock; apply it when traffic is low");
     return std::nullopt;
   }
   // Only a scan proves that the default satisfies the constraint, so a NOT VALID one must wait.
@@ -97,7 +97,7 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAct
   if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
                      ": an index on a partitioned table cannot be built CONCURRENTLY, so the constraint is unchanged "
-                     "and its index build blocks writes");
+                     "and its index build blocks writes; apply it when traffic is low");
     return std::nullopt;
   }
   const std::string name = name_for(action);
@@ -139,9 +139,10 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedA
   if (action.concurrently) return std::nullopt;
   if (classified.recreated) return refuse_recreated(action);
   if (is_partitioned(action.on)) {
-    notes_.push_back(place_ +
-                     ": an index on a partitioned table cannot be built CONCURRENTLY, so the statement is unchanged "
-                     "and blocks writes during the build");
+    notes_.push_back(
+        place_ +
+        ": an index on a partitioned table cannot be built CONCURRENTLY, so the statement is unchanged "
+        "and blocks writes during the build; to avoid that, first build the same index CONCURRENTLY on each partition");
     return std::nullopt;
   }
   std::optional<Stage> stage = Stage::kPreDeploy;
@@ -168,7 +169,8 @@ Rewriter::Treated Rewriter::drop_index(const Action& action, const ClassifiedAct
   if (classified.recreated) return refuse_recreated(action);
   if (const KnownIndex* index = schema_.index(action.object); index != nullptr && is_partitioned(index->table)) {
     notes_.push_back(place_ +
-                     ": an index on a partitioned table cannot be dropped CONCURRENTLY, so the statement is unchanged");
+                     ": an index on a partitioned table cannot be dropped CONCURRENTLY, so the statement is unchanged; "
+                     "it locks the table briefly, and no action is needed");
     return std::nullopt;
   }
   const auto apart = concurrently(statement_, action.position);

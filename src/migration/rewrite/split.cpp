@@ -338,7 +338,8 @@ class Splitter {
       if (!pieces_[i].repeats || can_repeat(pieces_, pieces_[i])) continue;
       notes_.push_back(place(pieces_[i].statement) +
                        ": the UPDATE cannot run again after the deployment, because the migration removes something "
-                       "that it may use; rows that old code inserts stay unfilled");
+                       "that it may use; rows that old code inserts stay unfilled; fill them in a later migration if "
+                       "they need a value");
       pieces_.erase(pieces_.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }

@@ -22,7 +22,7 @@ std::unexpected<Error> failed(const fs::path& path, const std::string& what, int
                  path.string() + ": " + what + ": " + std::strerror(error) +
                      (denied            ? "; give this user write permission there"
                       : error == ENOSPC ? "; free some disk space and rerun the command"
-                                        : ""),
+                                        : "; check the path and its file system, then rerun the command"),
                  {{"path", path.string()}});
 }
 

@@ -70,10 +70,10 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
                                                         TypeWork work) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeChange change = type_change(schema_, known->type, action.type);
-  const bool told = classified.classification.verdict != Verdict::kAmbiguous;
+  const bool has_stage = classified.classification.verdict != Verdict::kAmbiguous;
   const std::string changes = "changes the type of " + described(action);
   if (work == TypeWork::kNone) {
-    if (told || !change.alike || command_count(statement_) > 1) return std::nullopt;
+    if (has_stage || !change.alike || command_count(statement_) > 1) return std::nullopt;
     Piece same;  // only the catalog knows the old type, so the file needs a stage marker
     same.stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
     same.needs_marker = true;
@@ -93,8 +93,8 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
                                        "recreate them in a later one (CREATE INDEX CONCURRENTLY)");
   }
   std::optional<Stage> stage = options_.unclear;
-  if (told) stage = is_pre(classified) ? Stage::kPreDeploy : Stage::kPostDeploy;
-  if (!told && change.alike) stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
+  if (has_stage) stage = is_pre(classified) ? Stage::kPreDeploy : Stage::kPostDeploy;
+  if (!has_stage && change.alike) stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options_.dialect, statement_, 60) + "\" " +
                                             classified.classification.why +

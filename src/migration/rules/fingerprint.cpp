@@ -181,6 +181,28 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      " is a command of the sqlite3 shell, which the library does not know; write SQL instead"},
     {" needs a data stream, which a migration does not have; write INSERT",
      " moves its data beside the SQL, as psql does it; a migration cannot: write INSERT"},
+    // Hints that the released messages did not have.
+    {"; keep only one of them", ""},
+    {"; move it below that line", ""},
+    {"; add it after the statement", ""},
+    {"; end that one first with -- +goose StatementEnd", ""},
+    {"; add that above the statement, or remove this line", ""},
+    {"; put one of each around the statement", ""},
+    {"; insert a line break before it", ""},
+    {"; remove the text after it", ""},
+    {"; for example, -- syzygy:depends 0041", ""},
+    {"; remove none or the ids", ""},
+    {"; remove the marker and the statements below it", ""},
+    {"; correct the TOML syntax there", ""},
+    {"; use fewer nested defaults", ""},
+    {"; write ${NAME:OFFSET} or ${NAME:OFFSET:LENGTH}", ""},
+    {"; write ${NAME} or ${NAME:-DEFAULT}", ""},
+    {"; export that variable and rerun the command", ""},
+    {"; remove the circular include", ""},
+    {"; add the file, or correct its path", ""},
+    {"; check the path and its file system, then rerun the command", ""},
+    {"; add the closing delimiter", ""},
+    {"; add it where the statement needs it", ""},
 });
 
 // Indexes a table by the first bytes of each phrase, because a report can have 100,000 findings.

@@ -147,7 +147,7 @@ class File {
       known_.database->begin_migration(plan, stage);
       happen(*known_.database, witness);
     }
-    findings_.reserve(findings_.size() + told_.size());
+    findings_.reserve(findings_.size() + pending_findings_.size());
     tell_what_holds(stage);
     tell_hidden_characters();
     tell_unused_ignores();
@@ -381,7 +381,8 @@ class File {
     subject.in_body = in_body;
     const auto take = [&](const Rule& rule, const Action& of) {
       if (found_.empty()) return;
-      for (Report::Entry& entry : found_.take()) told_.push_back({&rule, std::move(entry), &of, subject.index});
+      for (Report::Entry& entry : found_.take())
+        pending_findings_.push_back({&rule, std::move(entry), &of, subject.index});
     };
     for (const Rule* rule : rules_) {
       if (rule->group == HazardGroup::kBreaksOldCode && survives) continue;
@@ -449,8 +450,9 @@ class File {
   void tell_what_holds(std::optional<Stage> stage) {
     const bool after = stage == Stage::kPostDeploy && !options_.one_phase;
     const auto holds = [&](When when) { return when == When::kAlways || after == (when == When::kAfterDeployment); };
-    for (Told& told : told_) {
-      if (holds(told.rule->when) && holds(told.entry.when)) take(*told.rule, told.entry, *told.action, told.statement);
+    for (PendingFinding& pending : pending_findings_) {
+      if (holds(pending.rule->when) && holds(pending.entry.when))
+        take(*pending.rule, pending.entry, *pending.action, pending.statement);
     }
   }
 
@@ -556,13 +558,13 @@ class File {
   bool stays_utc_ = false;               // by a SET without LOCAL
   bool row_security_stays_off_ = false;  // likewise
   Report found_;
-  struct Told {
+  struct PendingFinding {
     const Rule* rule;
     Report::Entry entry;
     const Action* action;
     std::size_t statement;
   };
-  std::vector<Told> told_;
+  std::vector<PendingFinding> pending_findings_;
   std::size_t line_number_ = migration_.up.first_line;  // the last result of line_numbered()
   std::size_t line_offset_ = 0;
   std::optional<Passed> passed_;  // the statement with the last finding

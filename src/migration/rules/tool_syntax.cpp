@@ -8,7 +8,7 @@
 namespace syzygy {
 namespace {
 
-struct Words {
+struct NoTransactionSyntax {
   std::string_view format;
   std::string_view mark;      // on a line of its own
   std::string_view below;     // further lines that the mark needs
@@ -18,31 +18,33 @@ struct Words {
 };
 constexpr std::string_view kIntoFile = kNoTransactionAdvice.substr(kOutsideMark.size());
 
-constexpr std::array kWords = {
-    Words{"goose", "-- +goose NO TRANSACTION", "-- +goose Up\n"},
-    Words{"dbmate", "-- migrate:up transaction:false", "", true, "transaction:false after -- migrate:up"},
+constexpr std::array kNoTransactionSyntax = {
+    NoTransactionSyntax{"goose", "-- +goose NO TRANSACTION", "-- +goose Up\n"},
+    NoTransactionSyntax{"dbmate", "-- migrate:up transaction:false", "", true, "transaction:false after -- migrate:up"},
     // Atlas reads the directive only above an empty line.
-    Words{"atlas", "-- atlas:txmode none", "\n", true,
-          "-- atlas:txmode none above an empty line at the top of the file"},
-    Words{"sqlx", "-- no-transaction", "", true, "-- no-transaction into the first line of the file"},
-    Words{"sql-migrate", "-- +migrate Up notransaction", "", true, "notransaction after -- +migrate Up"},
-    Words{"tern", "---- tern: disable-tx ----", ""},
-    Words{"flyway", "-- with executeInTransaction=false in NAME.sql.conf beside the file", "", false,
-          "executeInTransaction=false into NAME.sql.conf beside the file"},
-    Words{"diesel", "-- with run_in_transaction = false in metadata.toml beside the file", "", false,
-          "run_in_transaction = false into metadata.toml beside the file"},
-    Words{"prisma", "-- alone in its migration.sql: Prisma then runs it outside of a transaction", "", false},
-    Words{"golang-migrate", "-- alone in its file: golang-migrate then runs it outside of a transaction", "", false},
-    Words{"supabase", "-- alone in its file, which then runs outside of a transaction", "", false},
+    NoTransactionSyntax{"atlas", "-- atlas:txmode none", "\n", true,
+                        "-- atlas:txmode none above an empty line at the top of the file"},
+    NoTransactionSyntax{"sqlx", "-- no-transaction", "", true, "-- no-transaction into the first line of the file"},
+    NoTransactionSyntax{"sql-migrate", "-- +migrate Up notransaction", "", true, "notransaction after -- +migrate Up"},
+    NoTransactionSyntax{"tern", "---- tern: disable-tx ----", ""},
+    NoTransactionSyntax{"flyway", "-- with executeInTransaction=false in NAME.sql.conf beside the file", "", false,
+                        "executeInTransaction=false into NAME.sql.conf beside the file"},
+    NoTransactionSyntax{"diesel", "-- with run_in_transaction = false in metadata.toml beside the file", "", false,
+                        "run_in_transaction = false into metadata.toml beside the file"},
+    NoTransactionSyntax{"prisma", "-- alone in its migration.sql: Prisma then runs it outside of a transaction", "",
+                        false},
+    NoTransactionSyntax{"golang-migrate", "-- alone in its file: golang-migrate then runs it outside of a transaction",
+                        "", false},
+    NoTransactionSyntax{"supabase", "-- alone in its file, which then runs outside of a transaction", "", false},
 };
 
 }  // namespace
 
 std::string in_words_of(std::string_view format, std::string_view advice) {
-  const auto words = std::ranges::find(kWords, format, &Words::format);
+  const auto words = std::ranges::find(kNoTransactionSyntax, format, &NoTransactionSyntax::format);
   std::string said;
   while (!advice.empty()) {
-    const auto mark = words != kWords.end() ? advice.find(kOutsideMark) : std::string_view::npos;
+    const auto mark = words != kNoTransactionSyntax.end() ? advice.find(kOutsideMark) : std::string_view::npos;
     said += advice.substr(0, mark);
     if (mark == std::string_view::npos) break;
     advice.remove_prefix(mark + kOutsideMark.size());

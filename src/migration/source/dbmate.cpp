@@ -73,14 +73,15 @@ Result<Sections> cut(const SourceFile& file) {
     if (found->up) {
       if (sections.down_start) return bad(line.number, "-- migrate:up appears after -- migrate:down; put it first");
       if (up_line != 0) {
-        return bad(line.number, "a second -- migrate:up (the first is in line " + std::to_string(up_line) + ")");
+        return bad(line.number, "a second -- migrate:up (the first is in line " + std::to_string(up_line) +
+                                    "); keep only one of them");
       }
       up_line = line.number;
       sections.up_no_transaction = *none;
     } else {
       if (up_line == 0)
         return bad(line.number, "-- migrate:down appears before -- migrate:up; put -- migrate:up first");
-      if (sections.down_start) return bad(line.number, "a second -- migrate:down");
+      if (sections.down_start) return bad(line.number, "a second -- migrate:down; keep only one of them");
       sections.up_end = line.offset;
       sections.down_start = std::min(line.after(), file.text.size());
       sections.down_line = line.number + 1;

@@ -24,7 +24,7 @@ std::unexpected<Error> unreadable(const std::string& path, const std::error_code
                     (denied ? "; give this user permission to list and read it"
                      : error == std::errc::too_many_symbolic_link_levels
                          ? "; the symbolic links form a loop: replace the link with the directory"
-                         : ""));
+                         : "; check the path and its file system, then rerun the command"));
 }
 
 // Lists one folder into `listing`, and its subfolders if `deep`. `prefix` is the folder's relative path, such as

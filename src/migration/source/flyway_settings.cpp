@@ -129,8 +129,9 @@ Result<void> read_flyway_toml(std::string_view text, const std::string& path, co
     }
     return {};
   } catch (const toml::parse_error& error) {
-    return bad_line("MIGRATIONS_FORMAT", {path, path, {}, {}}, error.source().begin.line,
-                    "Flyway's settings cannot be read: " + std::string(error.description()));
+    return bad_line(
+        "MIGRATIONS_FORMAT", {path, path, {}, {}}, error.source().begin.line,
+        "Flyway's settings cannot be read: " + std::string(error.description()) + "; correct the TOML syntax there");
   }
 }
 

@@ -113,8 +113,9 @@ Result<Migration> read_sections(const SourceFile& file, Dialect dialect, const N
   const auto no_syzygy_down = [&](const Marked& marked) {
     return misplaced(marked.down_line,
                      "-- syzygy:down is not allowed in " + std::string(sections.tool) + "'s format" +
-                         (sections.down_directive.empty() ? ", which has no down migrations"
-                                                          : "; write " + std::string(sections.down_directive)));
+                         (sections.down_directive.empty()
+                              ? ", which has no down migrations; remove the marker and the statements below it"
+                              : "; write " + std::string(sections.down_directive)));
   };
   Migration migration;
   migration.id = StepId{named.number};

@@ -69,7 +69,8 @@ class SectionReader {
   Result<void> apply(const std::string& found, const Line& line) {
     if (found == "up") {
       if (up_line_ != 0) {
-        return bad(line.number, "a second -- +goose Up (the first is in line " + std::to_string(up_line_) + ")");
+        return bad(line.number, "a second -- +goose Up (the first is in line " + std::to_string(up_line_) +
+                                    "); keep only one of them");
       }
       up_line_ = line.number;
       return {};
@@ -79,12 +80,15 @@ class SectionReader {
       return {};
     }
     if (found == "envsub on" || found == "envsub off") return {};  // handled by fill_goose()
-    if (up_line_ == 0) return bad(line.number, "-- +goose " + printable(found) + " appears before -- +goose Up");
+    if (up_line_ == 0)
+      return bad(line.number,
+                 "-- +goose " + printable(found) + " appears before -- +goose Up; move it below that line");
     if (found == "down") {
-      if (sections_.down_start) return bad(line.number, "a second -- +goose Down");
+      if (sections_.down_start) return bad(line.number, "a second -- +goose Down; keep only one of them");
       if (begin_line_ != 0) {
         return bad(begin_line_,
-                   "-- +goose StatementBegin is not followed by -- +goose StatementEnd before -- +goose Down");
+                   "-- +goose StatementBegin is not followed by -- +goose StatementEnd before -- +goose Down; add it "
+                   "after the statement");
       }
       sections_.up_end = line.offset;
       sections_.down_start = std::min(line.after(), file_.text.size());
@@ -93,12 +97,16 @@ class SectionReader {
     }
     if (found == "statementbegin") {
       if (begin_line_ != 0)
-        return bad(line.number, "-- +goose StatementBegin inside of the one in line " + std::to_string(begin_line_));
+        return bad(line.number, "-- +goose StatementBegin inside of the one in line " + std::to_string(begin_line_) +
+                                    "; end that one first with -- +goose StatementEnd");
       begin_line_ = line.number;
       return {};
     }
     if (found == "statementend") {
-      if (begin_line_ == 0) return bad(line.number, "-- +goose StatementEnd without a -- +goose StatementBegin");
+      if (begin_line_ == 0)
+        return bad(line.number,
+                   "-- +goose StatementEnd without a -- +goose StatementBegin; add that above the statement, or remove "
+                   "this line");
       begin_line_ = 0;
       return {};
     }

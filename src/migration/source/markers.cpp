@@ -71,10 +71,11 @@ class MarkerReader {
       if (key == "down") {
         const std::size_t start = line_start(token->offset);
         if (!trimmed(text_.substr(start, token->offset - start)).empty())
-          return bad("-- syzygy:down needs a line of its own");
-        if (!value.empty()) return bad("-- syzygy:down takes no value");
+          return bad("-- syzygy:down needs a line of its own; insert a line break before it");
+        if (!value.empty()) return bad("-- syzygy:down takes no value; remove the text after it");
         if (marked_.down) {
-          return bad("a second -- syzygy:down (the first is in line " + std::to_string(marked_.down_line) + ")");
+          return bad("a second -- syzygy:down (the first is in line " + std::to_string(marked_.down_line) +
+                     "); keep only one of them");
         }
         up_end = start;
         down_start = std::min(token->end() + 1, text_.size());
@@ -185,7 +186,8 @@ class MarkerReader {
   Result<void> apply(std::string_view key, std::string_view value) {
     if (key == "stage") {
       if (script_->stage)
-        return bad("a second -- syzygy:stage (the first is in line " + std::to_string(script_->stage_line) + ")");
+        return bad("a second -- syzygy:stage (the first is in line " + std::to_string(script_->stage_line) +
+                   "); keep only one of them");
       if (value == "pre_deploy" || value == "pre-deploy") {
         script_->stage = Stage::kPreDeploy;
       } else if (value == "post_deploy" || value == "post-deploy") {
@@ -198,7 +200,7 @@ class MarkerReader {
       return {};
     }
     if (key == "no-transaction") {
-      if (!value.empty()) return bad("-- syzygy:no-transaction takes no value");
+      if (!value.empty()) return bad("-- syzygy:no-transaction takes no value; remove the text after it");
       script_->no_transaction = true;
       return {};
     }
@@ -210,12 +212,13 @@ class MarkerReader {
                    "); name all of them in one");
       }
       const auto named = words(value);
-      if (named.empty()) return bad("-- syzygy:depends needs the ids it depends on, or none");
+      if (named.empty())
+        return bad("-- syzygy:depends needs the ids it depends on, or none; for example, -- syzygy:depends 0041");
       marked_.depends.emplace();
       marked_.depends_line = line_;
       if (named.size() == 1 && named.front() == "none") return {};
       for (const auto& id : named) {
-        if (id == "none") return bad("-- syzygy:depends takes either ids or none, not both");
+        if (id == "none") return bad("-- syzygy:depends takes either ids or none, not both; remove none or the ids");
         marked_.depends->emplace_back(std::string(id));
       }
       return {};

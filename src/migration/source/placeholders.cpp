@@ -59,7 +59,7 @@ class LineFiller {
 
   Filled variable(int depth, bool used) {
     const std::size_t start = at_++;
-    if (depth > kDepthMax) return bad(start, "is nested too deeply");
+    if (depth > kDepthMax) return bad(start, "is nested too deeply; use fewer nested defaults");
     const bool braces = rest().starts_with('{');
     if (braces) ++at_;
     if (at_ == line_.size() || !may_begin(line_[at_])) {
@@ -91,10 +91,14 @@ class LineFiller {
       ++at_;
       if (!set && used) return not_set();
       auto part = part_of(value);
-      if (!part) return bad(start, "has no number where a part of the value is asked for");
+      if (!part)
+        return bad(
+            start,
+            "has no number where a part of the value is asked for; write ${NAME:OFFSET} or ${NAME:OFFSET:LENGTH}");
       result = std::move(*part);
     }
-    if (!rest().starts_with('}')) return bad(start, "is not closed with }, or not known in this form");
+    if (!rest().starts_with('}'))
+      return bad(start, "is not closed with }, or not known in this form; write ${NAME} or ${NAME:-DEFAULT}");
     ++at_;
     return result;
   }
@@ -224,11 +228,14 @@ std::expected<std::string, std::string> value_of_action(std::string_view action,
   const auto call = call_in(action);
   if (call && call->function.empty() && call->rest.empty()) return call->argument;
   if (call && call->function == "env" && call->rest.empty()) {
-    return look_up(data.environment, call->argument, "is not set in the environment");
+    return look_up(data.environment, call->argument,
+                   "is not set in the environment; export that variable and rerun the command");
   }
   if (call && call->function == "template" && call->rest == ".") {
-    if (within.contains(call->argument)) return std::unexpected("names a file that includes itself");
-    auto shared = look_up(data.shared, call->argument, "names a file that no folder of the directory has");
+    if (within.contains(call->argument))
+      return std::unexpected("names a file that includes itself; remove the circular include");
+    auto shared = look_up(data.shared, call->argument,
+                          "names a file that no folder of the directory has; add the file, or correct its path");
     if (!shared) return shared;
     auto inner = within;
     inner.insert(call->argument);

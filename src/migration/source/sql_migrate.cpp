@@ -54,7 +54,9 @@ class SectionReader {
                  "the statements, or move the file elsewhere");
     }
     if (stray != 0) return bad(stray, "a statement appears before -- +migrate Up; put it below, or remove it");
-    if (begin_line_ != 0) return bad(begin_line_, "-- +migrate StatementBegin is never followed by its StatementEnd");
+    if (begin_line_ != 0)
+      return bad(begin_line_,
+                 "-- +migrate StatementBegin is never followed by its StatementEnd; add it after the statement");
     return sections_;
   }
 
@@ -69,7 +71,10 @@ class SectionReader {
     const bool begins = name == "StatementBegin";
     if (begins || name == "StatementEnd") {
       if (begins == (begin_line_ != 0)) {
-        return bad(line.number, "-- +migrate " + name + " without the other of the pair StatementBegin, StatementEnd");
+        return bad(
+            line.number,
+            "-- +migrate " + name +
+                " without the other of the pair StatementBegin, StatementEnd; put one of each around the statement");
       }
       begin_line_ = begins ? line.number : 0;
       return {};
@@ -79,7 +84,9 @@ class SectionReader {
                                   "\" is not a known sql-migrate directive; use one of Up, Down, StatementBegin and "
                                   "StatementEnd, in this spelling");
     }
-    if (begin_line_ != 0) return bad(begin_line_, "-- +migrate StatementBegin is not followed by its StatementEnd");
+    if (begin_line_ != 0)
+      return bad(begin_line_,
+                 "-- +migrate StatementBegin is not followed by its StatementEnd; add it after the statement");
     if (name == "Up") {
       if (up_line_ != 0 || sections_.down_start) {
         return bad(line.number,
@@ -91,7 +98,7 @@ class SectionReader {
     }
     if (up_line_ == 0)
       return bad(line.number, "-- +migrate Down appears before -- +migrate Up; put the up migration first");
-    if (sections_.down_start) return bad(line.number, "a second -- +migrate Down");
+    if (sections_.down_start) return bad(line.number, "a second -- +migrate Down; keep only one of them");
     sections_.up_end = line.offset;
     sections_.down_start = std::min(line.after(), file_.text.size());
     sections_.down_line = line.number + 1;

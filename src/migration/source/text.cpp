@@ -37,7 +37,7 @@ std::string way_out(int error) {
   if (error == EACCES || error == EPERM) return "; give this user permission to read it (chmod, chown)";
   if (error == ELOOP) return "; the symbolic links form a loop: replace the link with the file";
   if (error == ENOENT) return "; the symbolic link is broken: replace it with the file, or remove it";
-  return "";
+  return "; check the path and its file system, then rerun the command";
 }
 
 std::size_t line_of(std::string_view text, std::size_t offset) {

@@ -165,30 +165,30 @@ std::optional<Bound> bound_of(const JsonValue& condition) {
 class Comparison {
  public:
   // A row passes a CHECK unless that is false for it, so that NULL passes on either side.
-  bool implies(const JsonValue& stands, const JsonValue& wanted) {
+  bool implies(const JsonValue& premise, const JsonValue& wanted) {
     if (++steps_ > kStepsMax) return false;
-    const auto is_implied = [&](const JsonValue& part) { return implies(stands, part); };
+    const auto is_implied = [&](const JsonValue& part) { return implies(premise, part); };
     const auto implies_it = [&](const JsonValue& part) { return implies(part, wanted); };
     if (const JsonValue* all = parts_of_and(wanted)) return std::ranges::all_of(*all, is_implied);
-    const auto a = one_of(stands);
+    const auto a = one_of(premise);
     const auto b = a ? one_of(wanted) : std::nullopt;
     if (a && b) return a->subject == b->subject && std::ranges::includes(b->values, a->values);
-    if (const auto& either = child(stands, "BoolExpr"); view(either, "boolop") == "OR_EXPR") {
+    if (const auto& either = child(premise, "BoolExpr"); view(either, "boolop") == "OR_EXPR") {
       return std::ranges::all_of(list(either, "args"), implies_it);
     }
-    if (const JsonValue* all = parts_of_and(stands); all != nullptr && std::ranges::any_of(*all, implies_it))
+    if (const JsonValue* all = parts_of_and(premise); all != nullptr && std::ranges::any_of(*all, implies_it))
       return true;
     if (const auto& either = child(wanted, "BoolExpr"); view(either, "boolop") == "OR_EXPR") {
       return std::ranges::any_of(list(either, "args"), is_implied);
     }
-    const auto is = bound_of(stands);
+    const auto is = bound_of(premise);
     const auto must = is ? bound_of(wanted) : std::nullopt;
     if (is && must) {
       const bool same = is->subject == must->subject && is->upper == must->upper;
       const bool wider = is->upper ? is->value < must->value : is->value > must->value;
       return same && (wider || (is->value == must->value && (is->strict || !must->strict)));
     }
-    return spelled(stands) == spelled(wanted);
+    return spelled(premise) == spelled(wanted);
   }
 
  private:
@@ -228,10 +228,10 @@ std::string condition_text(const JsonValue& expression) {
   return text.size() > kConditionBytesMax ? std::string() : text;
 }
 
-bool implies(const std::string& stands, const std::string& wanted) {
-  if (stands.empty() || wanted.empty()) return false;
-  if (stands == wanted) return true;
-  const auto a = JsonTree::read(stands, kTextDepthMax);
+bool implies(const std::string& premise, const std::string& wanted) {
+  if (premise.empty() || wanted.empty()) return false;
+  if (premise == wanted) return true;
+  const auto a = JsonTree::read(premise, kTextDepthMax);
   const auto b = JsonTree::read(wanted, kTextDepthMax);
   return a && b && Comparison().implies(a->root(), b->root());
 }

@@ -15,7 +15,7 @@ namespace syzygy {
 std::string condition_text(const JsonValue& expression);
 
 // Takes two results of condition_text(). An empty one is an unknown condition.
-bool implies(const std::string& stands, const std::string& wanted);
+bool implies(const std::string& premise, const std::string& wanted);
 // Whether the condition includes "column IS NOT NULL", alone or within AND.
 bool keeps_null_out(const std::string& condition, std::string_view column);
 // The same condition after RENAME COLUMN.

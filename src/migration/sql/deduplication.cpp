@@ -82,13 +82,13 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
   ReadStatements read;
   read.which_.reserve(script.size());
   // By shape: the last statement that was kept, and how many were.
-  std::unordered_map<std::string, std::pair<std::uint32_t, std::size_t>> told;
+  std::unordered_map<std::string, std::pair<std::uint32_t, std::size_t>> seen_shapes;
   bool adds_values = false;  // new enum values must not be used in this transaction, so every statement is kept
   for (Statement& statement : script) {
     if (stop()) break;
     const std::string shape = adds_values ? std::string() : shape_of(dialect, statement.text);
-    const auto found = shape.empty() ? told.end() : told.find(shape);
-    if (found != told.end() && found->second.second == ReadStatements::kKeptMax) {
+    const auto found = shape.empty() ? seen_shapes.end() : seen_shapes.find(shape);
+    if (found != seen_shapes.end() && found->second.second == ReadStatements::kKeptMax) {
       read.which_.push_back(found->second.first);
       ++read.times[found->second.first];
       read.others_.push_back(std::move(statement));
@@ -100,14 +100,14 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
     read.which_.push_back(index);
     read.statements.push_back(std::move(statement));
     if (shape.empty()) {
-      told.clear();  // the same text may mean something else from here on
+      seen_shapes.clear();  // the same text may mean something else from here on
       adds_values = adds_values || std::ranges::any_of(read.analyses.back().actions, [](const Action& action) {
                       return action.kind == ActionKind::kAddEnumValue;
                     });
       continue;
     }
-    if (told.size() == kShapesMax) told.clear();
-    auto& [last, count] = told[shape];
+    if (seen_shapes.size() == kShapesMax) seen_shapes.clear();
+    auto& [last, count] = seen_shapes[shape];
     last = index;
     ++count;
   }

@@ -426,7 +426,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   std::erase_if(rebuilt, [&](const std::string& name) { return !before.contains(name) || !after.contains(name); });
   if (rebuilt.empty()) return analyses;
 
-  std::set<std::string> told;
+  std::set<std::string> reported;
   for (Analysis& analysis : analyses) {
     Action& action = analysis.actions.front();
     // An index is dropped and recreated with its table. Any new uniqueness shows in the comparison.
@@ -442,7 +442,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     const bool goes = action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
     const bool fills = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate;
     if (!goes && !fills && action.kind != ActionKind::kCreate) continue;
-    if (goes && rebuilt.contains(name) && told.insert(name).second) {
+    if (goes && rebuilt.contains(name) && reported.insert(name).second) {
       analysis.actions = difference(action.object, before.at(name), after.at(name));
     } else {
       analysis.actions = {nothing()};

@@ -101,26 +101,26 @@ bool ends_marked_statement(std::string_view comment) {
 
 // Advice on replacing a psql command.
 std::string instead_of(std::string_view command) {
-  struct Way {
+  struct PsqlAdvice {
     std::string_view names;  // separated and surrounded by spaces
     std::string_view out;
   };
-  static constexpr std::array kWays = {
-      Way{" \\i \\ir \\include \\include_relative ",
-          "put that file's statements here, or make it a migration of its own"},
-      Way{" \\copy ", "write INSERT statements (pg_dump --inserts), or COPY with a file on the server"},
-      Way{" \\c \\connect ",
-          "a migration has one database: give the other one a directory of its own, with --database"},
-      Way{" \\set \\unset \\gset \\getenv \\prompt ",
-          "write the values where they are used, or set_config() and current_setting()"},
-      Way{" \\if \\elif \\else \\endif ", "write the condition in SQL: IF NOT EXISTS, or DO $$ ... $$"},
-      Way{" \\restrict \\unrestrict ", "pg_dump writes it for psql: remove the line"},
-      Way{" \\echo \\qecho \\warn \\timing \\pset \\x \\q \\quit \\! ", "remove the line"},
-      Way{" \\. ", "it ends the data of a COPY FROM STDIN: write INSERT statements (pg_dump --inserts)"},
+  static constexpr std::array kPsqlAdvice = {
+      PsqlAdvice{" \\i \\ir \\include \\include_relative ",
+                 "put that file's statements here, or make it a migration of its own"},
+      PsqlAdvice{" \\copy ", "write INSERT statements (pg_dump --inserts), or COPY with a file on the server"},
+      PsqlAdvice{" \\c \\connect ",
+                 "a migration has one database: give the other one a directory of its own, with --database"},
+      PsqlAdvice{" \\set \\unset \\gset \\getenv \\prompt ",
+                 "write the values where they are used, or set_config() and current_setting()"},
+      PsqlAdvice{" \\if \\elif \\else \\endif ", "write the condition in SQL: IF NOT EXISTS, or DO $$ ... $$"},
+      PsqlAdvice{" \\restrict \\unrestrict ", "pg_dump writes it for psql: remove the line"},
+      PsqlAdvice{" \\echo \\qecho \\warn \\timing \\pset \\x \\q \\quit \\! ", "remove the line"},
+      PsqlAdvice{" \\. ", "it ends the data of a COPY FROM STDIN: write INSERT statements (pg_dump --inserts)"},
   };
   const std::string wanted = " " + std::string(command) + " ";
-  for (const Way& way : kWays) {
-    if (way.names.contains(wanted)) return std::string(way.out);
+  for (const PsqlAdvice& advice : kPsqlAdvice) {
+    if (advice.names.contains(wanted)) return std::string(advice.out);
   }
   return "write SQL instead, or remove the line";
 }
@@ -173,7 +173,8 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
       if (open && body.may_end() && ends_marked_statement(token->text)) close();
       continue;
     }
-    if (token->kind == LexemeKind::kUnterminated) return refuse(place(), "SQL_UNTERMINATED", what_never_ends(*token));
+    if (token->kind == LexemeKind::kUnterminated)
+      return refuse(place(), "SQL_UNTERMINATED", what_never_ends(*token) + "; add the closing delimiter");
     if (token->kind == LexemeKind::kSemicolon && (!open || body.may_end())) {
       if (open) close();
       continue;
@@ -206,7 +207,9 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
     body.add(*token);
     end = token->end();
   }
-  if (open && !body.may_end()) return refuse(open->place, "SQL_UNTERMINATED", "in this statement " + body.missing());
+  if (open && !body.may_end())
+    return refuse(open->place, "SQL_UNTERMINATED",
+                  "in this statement " + body.missing() + "; add it where the statement needs it");
   if (open) close();
   return statements;
 }

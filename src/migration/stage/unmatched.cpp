@@ -32,15 +32,15 @@ std::string name_of(const Migration& migration) {
   return migration.id.value + (migration.name.empty() ? "" : "_" + migration.name);
 }
 
-void look(std::string_view section, const std::map<std::string, Stage>& keys, const std::vector<Migration>& migrations,
-          std::vector<std::string>& told) {
+void warn_of_unmatched_keys(std::string_view section, const std::map<std::string, Stage>& keys,
+                            const std::vector<Migration>& migrations, std::vector<std::string>& warnings) {
   for (const auto& [key, stage] : keys) {
     const auto is_it = [&name = key](const Migration& migration) { return names_migration(name, migration); };
     if (std::ranges::any_of(migrations, is_it)) continue;
     std::string nearest;
     std::size_t least = std::numeric_limits<std::size_t>::max();
     for (const Migration& migration : migrations) {
-      if (told.size() >= kNearestMax) break;
+      if (warnings.size() >= kNearestMax) break;
       for (const std::string& name : {name_of(migration), migration.id.value}) {
         const std::size_t far = distance(key, name);
         if (far >= least) continue;
@@ -48,19 +48,20 @@ void look(std::string_view section, const std::map<std::string, Stage>& keys, co
         nearest = name_of(migration);
       }
     }
-    told.push_back("[stages." + std::string(section) + "] \"" + shown(key) +
-                   "\" in syzygy.toml matches no migration in this directory and has no effect" +
-                   (nearest.empty() ? "" : "; the closest is \"" + shown(nearest) + "\""));
+    warnings.push_back("[stages." + std::string(section) + "] \"" + shown(key) +
+                       "\" in syzygy.toml matches no migration in this directory and has no effect" +
+                       (nearest.empty() ? "" : "; the closest is \"" + shown(nearest) + "\"") +
+                       "; correct or remove the entry");
   }
 }
 
 }  // namespace
 
 std::vector<std::string> unmatched(const StageRules& rules, const std::vector<Migration>& migrations) {
-  std::vector<std::string> told;
-  look("override", rules.overrides, migrations, told);
-  look("fallback", rules.fallbacks, migrations, told);
-  return told;
+  std::vector<std::string> warnings;
+  warn_of_unmatched_keys("override", rules.overrides, migrations, warnings);
+  warn_of_unmatched_keys("fallback", rules.fallbacks, migrations, warnings);
+  return warnings;
 }
 
 }  // namespace syzygy

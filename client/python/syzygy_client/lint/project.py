@@ -45,7 +45,9 @@ class Project:
         self.connection = connections[alias]
         self.dialect = options.get("sql_analyser") or self.connection.vendor
         if self.dialect not in DIALECTS or self.dialect != self.connection.vendor:
-            raise Failed(f"the database {alias} is {self.connection.vendor}; only PostgreSQL and SQLite are supported")
+            raise Failed(
+                f"the database {alias} is {self.connection.vendor}; only PostgreSQL and SQLite are supported. Choose another with --database"
+            )
         try:
             self.loader = load(self.connection)
         except NodeNotFoundError as error:

@@ -42,6 +42,7 @@ def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str
         except DatabaseError as error:
             raise Failed(
                 f"could not read the applied migrations from the database {loader.connection.alias}: {' '.join(str(error).split())}"
+                ". Check the connection settings, or omit --applied and --unapplied"
             ) from None
         wanted = {key for key in wanted if (key in applied) == bool(options.get("applied_migrations"))}
     if options.get("include_migrations_from"):
@@ -101,7 +102,7 @@ def _changed(root: str, revision: str) -> List[str]:
                 ["git", "-C", where, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8", errors="surrogateescape"
             )
         except FileNotFoundError:
-            raise Failed("--since needs git, which was not found") from None
+            raise Failed("--since needs git, which was not found; install git, or add it to PATH") from None
         if done.returncode:
             raise Failed(f"--since {revision}: {done.stderr.strip().splitlines()[0] if done.stderr.strip() else silence}")
         return done.stdout

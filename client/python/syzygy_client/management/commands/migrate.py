@@ -310,12 +310,14 @@ class _Alone(_Migrate):
     def migrate(self) -> None:
         if self.target is None:
             if self.connection.vendor != "sqlite":  # one in memory is this process's own
-                self.warn(f"these migrations run unfenced: the fence needs PostgreSQL or SQLite, not {self.connection.vendor}")
+                self.warn(
+                    f"these migrations run unfenced: the fence needs PostgreSQL or SQLite, not {self.connection.vendor}. Make sure that only one process runs migrate at a time"
+                )
             return self.django(self.executor)
         try:
             self.target.prepare()
         except (SyzygyError, DatabaseError) as error:
-            self.warn(f"these migrations run unfenced: {error}")
+            self.warn(f"these migrations run unfenced: {error}. Make sure that only one process runs migrate at a time")
             return self.django(self.executor)
         with Interrupts(self.cancel) as interrupts:
             try:
@@ -336,7 +338,9 @@ class _Alone(_Migrate):
                 changes += 1
             fewest = min(fewest, len(steps))
             if not self.all_atomic(steps) and (why_not := target.fences_outside()):
-                self.warn(f"migrations with atomic = False run unfenced here: {why_not}")
+                self.warn(
+                    f"migrations with atomic = False run unfenced here: {why_not}. Make sure that only one process runs migrate at a time"
+                )
             run = Run(target, plan or Plan(), 0, None, self.who, self.rounds, self._progress, self.warn)
             try:
                 self.django(run.guarding(self.executor))
@@ -347,7 +351,7 @@ class _Alone(_Migrate):
                 self.say(f"{changed}; planning again")
                 continue
             except Lost as lost:
-                raise RoundEnded(str(lost), rules.EXIT_INDETERMINATE) from lost
+                raise RoundEnded(f"{lost}. Inspect the database before you rerun this command", rules.EXIT_INDETERMINATE) from lost
             if plan or (self.pre_deploy and self.release):
                 self._tell_daemon(target)
             return
@@ -383,7 +387,9 @@ class _Alone(_Migrate):
             JoinFields().send(body, lambda known: daemon.ask(path, known, patience=2.0))
             target.bind()
         except Exception as error:  # they find out by themselves
-            self.warn(f"could not report the result to the daemon: {error}")
+            self.warn(
+                f"could not report the result to the daemon: {error}. The migrations are applied, and waiting parties will see that in the database"
+            )
 
 
 class _Round(_Migrate):
@@ -397,7 +403,7 @@ class _Round(_Migrate):
             )
         if self.target is None:
             raise ConfigurationError(
-                f"--quorum needs a database that several processes share: PostgreSQL, or SQLite in a file, and not {self.connection.vendor}"
+                f"--quorum needs a database that several processes share: PostgreSQL, or SQLite in a file, and not {self.connection.vendor}. Remove --quorum"
             )
         self.database: Target = self.target
         self.quorum = quorum
@@ -516,7 +522,9 @@ class _Round(_Migrate):
         why_not = self.database.fences_outside()
         fenced = not why_not or self.all_atomic(elected.plan.steps)
         if not fenced:
-            self.warn(f"migrations with atomic = False run unfenced here: {why_not}")
+            self.warn(
+                f"migrations with atomic = False run unfenced here: {why_not}. Make sure that only one process runs migrate at a time"
+            )
         claim = Claim(elected.token, session.me.incarnation, elected.round, fenced, fenced)
         try:
             claimed = self.database.claim(claim, self.rounds.on_blocked == "terminate")
@@ -571,11 +579,11 @@ class _Round(_Migrate):
                 sys.exit(128 + stopped.signal)
             self.interrupts.go_on()
         except FencedOut as out:
-            self.warn("another process has taken over as the applier")
+            self.warn("another process has taken over as the applier; this process stops applying, and no action is needed")
             with self.interrupts.hold():
                 session.report("FENCED_OUT", message=str(out), rowToken=str(out.token), sessionEnded=True)
         except Changed as changed:
-            self.warn(str(changed))
+            self.warn(f"{changed}; this process stops applying, and the daemon decides how the round continues")
             with self.interrupts.hold():
                 session.report("CHANGED", message=str(changed), sessionEnded=True)
         except Lost as lost:
@@ -596,9 +604,13 @@ class _Round(_Migrate):
         except Unavailable as error:
             if session.prefix:
                 last = session.prefix.steps[-1].id
-                raise Unavailable(f"the migrations up to {last} are applied, and the later ones are still pending; {error}") from None
+                raise Unavailable(
+                    f"the migrations up to {last} are applied, and the later ones are still pending; {error}. Rerun this command to apply them"
+                ) from None
             # What stands in the target is true all the same, and tells the others.
-            self.warn(f"the migrations are applied and recorded in the database; could not report that to the daemon: {error}")
+            self.warn(
+                f"the migrations are applied and recorded in the database; could not report that to the daemon: {error}. No action is needed"
+            )
             sys.exit(0)
 
     def _failed(self, session: Session, run: Run, error: BaseException) -> None:
