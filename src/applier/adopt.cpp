@@ -54,7 +54,7 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
       if (mark == snap->begun.end() || step == directory.end()) return adopt_more(*snap, directory, at, who);
       return adopt_begun(*snap, *step, mark->direction, who);
     }
-    auto steps = plan_adoption(snap->foreign, directory, at);
+    auto steps = plan_adoption(snap->foreign, directory, at, options_.command_flags);
     if (!steps) {
       db_->rollback();
       return Result<Adoption>{std::unexpected(steps.error())};
@@ -118,10 +118,11 @@ Sql<Result<Adoption>> GuardedTarget::adopt_more(const Snapshot& snap, const std:
   const Drift drift =
       kept != snap.foreign.end() && kept->readable && !at ? drift_of(*kept, directory, applied) : Drift{};
   if (drift.empty()) {
-    return refuse(refused("HISTORY_NOT_EMPTY", describe() + " already has a Syzygy history (" +
-                                                   std::to_string(snap.applied.size()) + " steps, the latest " +
-                                                   snap.applied.back().step.id.value +
-                                                   "): there is nothing to adopt."));
+    return refuse(refused("HISTORY_NOT_EMPTY",
+                          describe() + " already has a Syzygy history (" + std::to_string(snap.applied.size()) +
+                              " steps, the latest " + snap.applied.back().step.id.value +
+                              "): there is nothing to adopt. To list the applied migrations, run: " +
+                              suggest(suggested::kHistory, options_.command_flags)));
   }
   if (kept->dirty) return refuse(refused("FOREIGN_DIRTY", dirty_history_message(*kept) + ", then rerun this command."));
   Adoption adoption;
@@ -151,9 +152,10 @@ Result<std::string> GuardedTarget::accept(const StepId& step, const std::string&
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());
     const auto unknown = [&] {
-      return Result<std::string>{std::unexpected(
-          refused("STEP_UNKNOWN", "Step " + step.value + " is not applied in " + describe() +
-                                      ": there is nothing to accept. Check the step ID with syzygy history."))};
+      return Result<std::string>{
+          std::unexpected(refused("STEP_UNKNOWN", "Step " + step.value + " is not applied in " + describe() +
+                                                      ": there is nothing to accept. Check the step ID with " +
+                                                      suggest(suggested::kHistory, options_.command_flags) + "."))};
     };
     if (*version == 0) return unknown();
     if (auto begun = db_->begin_write(); !begun) return std::unexpected(begun.error());
@@ -237,7 +239,8 @@ Result<BegunStep> GuardedTarget::repair(const StepId& step, std::string_view who
     };
     const auto not_begun = [&] {
       return refuse(refused("STEP_NOT_BEGUN", "Step " + step.value + " is not marked as interrupted in " + describe() +
-                                                  ": there is nothing to repair."));
+                                                  ": there is nothing to repair. Check the step ID with " +
+                                                  suggest(suggested::kHistory, options_.command_flags) + "."));
     };
     auto version = ledger_.version();
     if (!version) return std::unexpected(version.error());

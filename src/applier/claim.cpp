@@ -10,7 +10,7 @@ namespace {
 
 constexpr int kLossesMax = 5;  // lost connections before a claim gives up
 
-std::string words_of(const std::optional<Blocker>& blocker) {
+std::string blocker_text(const std::optional<Blocker>& blocker) {
   if (!blocker) return "an unidentified session";
   return blocker->session;
 }
@@ -18,17 +18,17 @@ std::string words_of(const std::optional<Blocker>& blocker) {
 }  // namespace
 
 void GuardedTarget::report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy,
-                                   const OnProgress& progress, std::string& told) {
+                                   const OnProgress& progress, std::string& last_reported) {
   const std::string by =
       blocker && blocker->break_glass ? "blocked by a break-glass run: " : "blocked by the old applier: ";
-  tell(progress, {.kind = Progress::Kind::kBlocked, .text = by + words_of(blocker), .blocker = blocker});
+  tell(progress, {.kind = Progress::Kind::kBlocked, .text = by + blocker_text(blocker), .blocker = blocker});
   // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy != BlockedPolicy::kTerminate || !blocker || blocker->pid == 0 || blocker->break_glass) return;
   auto ended = db_->sessions()->terminate(blocker->pid);
   std::string said = ended ? (*ended ? "terminated: " : "already ended: ") + blocker->session
                            : "could not terminate the session: " + ended.error().words;
-  if (said == told) return;
-  told = said;
+  if (said == last_reported) return;
+  last_reported = said;
   tell(progress, {.kind = Progress::Kind::kTerminated, .text = std::move(said), .blocker = blocker});
 }
 
@@ -99,7 +99,7 @@ Sql<GuardedTarget::ClaimStep> GuardedTarget::try_claim(const ClaimRequest& reque
 ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) {
   const Deadline deadline(request.wait_max);
   std::optional<ClaimRow> previous;  // set once the token is committed
-  std::string told;
+  std::string last_reported;
   int losses = 0;
 
   // One poll: a result, or the blocker.
@@ -141,9 +141,9 @@ ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& 
     } else {
       const auto& blocker = std::get<NotGiven>(*seen).blocker;
       // Another claimer's poll holds the lock only briefly, and is not reported.
-      const bool somebody = blocker.has_value();
+      const bool has_blocker = blocker.has_value();
       if (deadline.over()) return ClaimBlocked{blocker.value_or(Blocker{}), previous.has_value()};
-      if (somebody) report_blocked(blocker, request.policy, progress, told);
+      if (has_blocker) report_blocked(blocker, request.policy, progress, last_reported);
     }
     if (deadline.over()) return ClaimBlocked{{}, previous.has_value()};
     Backoff around(options_.poll_interval, options_.poll_interval);
@@ -164,7 +164,7 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
         {},
         std::nullopt};
   }
-  std::string told;
+  std::string last_reported;
   const auto give_up = [&](const SqlError& error) {
     db_->disconnect();
     return BreakGlassResult{to_error(error, *db_, "start the break-glass run")};
@@ -172,7 +172,7 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
   // Pauses between two polls. nullopt: poll again.
   const auto wait = [&](const std::optional<Blocker>& blocker) -> std::optional<BreakGlassResult> {
     if (deadline.over()) return BreakGlassResult{ClaimBlocked{blocker.value_or(Blocker{}), false}};
-    if (blocker) report_blocked(blocker, request.policy, progress, told);
+    if (blocker) report_blocked(blocker, request.policy, progress, last_reported);
     if (!pause(options_.poll_interval, stop)) return BreakGlassResult{ClaimCancelled{false}};
     return std::nullopt;
   };

@@ -64,8 +64,8 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
   for (std::size_t i = 0; i < plan.steps.size(); ++i) {
     const Step& step = plan.steps[i];
     const AppliedRow* row = applied(snapshot, step.id);
-    const bool stands = (row != nullptr) == (step.direction == Direction::kUp);
-    if (!stands) {
+    const bool in_effect = (row != nullptr) == (step.direction == Direction::kUp);
+    if (!in_effect) {
       // The mark of any round counts: a round that the store has lost may have been interrupted.
       if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
       // A mark with a message has ended, by an error or an operator's decision. This round resumes only after a stop: a

@@ -7,8 +7,9 @@ namespace syzygy::migration {
 
 Result<std::string> GuardedTarget::ddl_guard_script(const DdlGuard& guard) {
   if (const DdlGuarding* guarding = db_->ddl_guarding()) return guarding->install_script(guard);
-  return failure(ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
-                 describe() + " has no event triggers. The DDL guard requires PostgreSQL.");
+  return failure(
+      ErrorCode::kFailedPrecondition, "GUARD_NOT_POSSIBLE",
+      describe() + " has no event triggers. The DDL guard requires PostgreSQL; use this database without it.");
 }
 
 Result<DdlGuard> GuardedTarget::ddl_guard() {
@@ -25,8 +26,8 @@ Result<void> GuardedTarget::change_ddl_guard(const std::string& script, const Au
       refused = Error{ErrorCode::kPermissionDenied,
                       "GUARD_NEEDS_SUPERUSER",
                       describe() + ": only a superuser can create or drop an event trigger (" + run.error().words +
-                          "). Set --database to a superuser's URL, or have a superuser run the output of: syzygy guard "
-                          "install --print.",
+                          "). Set --database to a superuser's URL, or have a superuser run the output of: " +
+                          suggest(suggested::kGuardInstall, options_.command_flags, {"--print"}) + ".",
                       {},
                       std::nullopt};
       db_->rollback();
@@ -49,9 +50,9 @@ Result<void> GuardedTarget::install_ddl_guard(const DdlGuard& guard, std::string
 }
 
 Result<bool> GuardedTarget::remove_ddl_guard(std::string_view who, std::string_view reason) {
-  auto stands = ddl_guard();
-  if (!stands) return std::unexpected(stands.error());
-  if (stands->mode == DdlGuard::Mode::kNone) return false;
+  auto installed = ddl_guard();
+  if (!installed) return std::unexpected(installed.error());
+  if (installed->mode == DdlGuard::Mode::kNone) return false;
   auto done = change_ddl_guard(db_->ddl_guarding()->removal_script(), {"guard", StepId{}, "removed", std::string(who),
                                                                        std::string(reason), Instant{}, Token{}});
   if (!done) return std::unexpected(done.error());

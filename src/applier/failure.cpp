@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view kRaised = "P0001";  // by a trigger
 
-std::string words_of(Left left, const std::string& step) {
+std::string next_step_after(Left left, const std::string& step, const CommandFlags& flags) {
   switch (left) {
     case Left::kNothing:
       return "The migration was rolled back. Fix the error and rerun the command.";
@@ -23,8 +23,10 @@ std::string words_of(Left left, const std::string& step) {
       break;
   }
   return "The statement committed an unknown part of its work, so it is not retried automatically. Inspect the "
-         "database, then run syzygy resolve. Without a daemon, run syzygy history adopt --at " +
-         step + " if the migration is complete, or syzygy history repair " + step + " if it is safe to repeat.";
+         "database, then run " +
+         suggest(suggested::kResolve, flags) + ". Without a daemon, run " +
+         suggest(suggested::kHistoryAdopt, flags, {"--at", step}) + " if the migration is complete, or " +
+         suggest(suggested::kHistoryRepair, flags, {step}) + " if it is safe to repeat.";
 }
 
 // Advice for a migration that refers to its tool's history table, in a database where that tool never ran.
@@ -130,7 +132,8 @@ ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& 
     }
   }
   if (!advice.empty()) failed.message += "\n" + advice;
-  failed.message += "\n" + words_of(left, step.step.id.value);
+  if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step.step.id.value, {});
+  failed.message += "\n" + next_step_after(left, step.step.id.value, options_.command_flags);
   return failed;
 }
 

@@ -64,7 +64,7 @@ Result<void> GuardedTarget::prepare() {
   for (;;) {
     auto here = read_identity();
     if (!here) return std::unexpected(here.error());
-    auto stands = reading<bool>("prepare the fence", [&]() -> Sql<bool> {
+    auto ready = reading<bool>("prepare the fence", [&]() -> Sql<bool> {
       auto version = ledger_.version();
       if (!version) return std::unexpected(version.error());
       bool copied = false;
@@ -85,8 +85,8 @@ Result<void> GuardedTarget::prepare() {
       }
       return prepared;
     });
-    if (!stands) return std::unexpected(stands.error());
-    if (*stands) return {};
+    if (!ready) return std::unexpected(ready.error());
+    if (*ready) return {};
     if (deadline.over()) {
       return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
                      describe() +
@@ -146,25 +146,25 @@ Result<std::string> GuardedTarget::rebind(std::string_view who, std::string_view
   });
 }
 
-Sql<std::optional<Beginning>> GuardedTarget::read_beginning(const Snapshot& seen) {
+Sql<std::optional<FirstDeployment>> GuardedTarget::read_first_deployment(const Snapshot& seen) {
   const bool succeeded = seen.last_outcome && seen.last_outcome->outcome == Outcome::kSucceeded;
   if (seen.adopted || succeeded) return std::nullopt;
   if (!seen.applied.empty() || !seen.recent.empty() || !seen.begun.empty()) {
-    auto goes_on = ledger_.first_deployment_in_progress();
-    if (!goes_on) return std::unexpected(goes_on.error());
-    return *goes_on ? std::optional(Beginning{true, {}}) : std::nullopt;
+    auto in_progress = ledger_.first_deployment_in_progress();
+    if (!in_progress) return std::unexpected(in_progress.error());
+    return *in_progress ? std::optional(FirstDeployment{true, {}}) : std::nullopt;
   }
-  auto standing = db_->standing();
-  if (!standing) return std::unexpected(standing.error());
-  return Beginning{false, std::move(*standing)};
+  auto existing_objects = db_->existing_objects();
+  if (!existing_objects) return std::unexpected(existing_objects.error());
+  return FirstDeployment{false, std::move(*existing_objects)};
 }
 
 Sql<Snapshot> GuardedTarget::read_snapshot(const RoundId& round) {
   auto snap = read_history(round);
   if (!snap) return snap;
-  auto beginning = read_beginning(*snap);
-  if (!beginning) return std::unexpected(beginning.error());
-  snap->beginning = std::move(*beginning);
+  auto first_deployment = read_first_deployment(*snap);
+  if (!first_deployment) return std::unexpected(first_deployment.error());
+  snap->first_deployment = std::move(*first_deployment);
   return snap;
 }
 
@@ -283,9 +283,9 @@ Result<SessionsLeft> GuardedTarget::end_sessions_of(const RunInfo& run, Duration
     if (!left || !left->can_see || left->pids.empty()) return left;
     std::string refused;
     for (const int pid : left->pids) {
-      auto told = db_->sessions()->terminate(pid);
+      auto signalled = db_->sessions()->terminate(pid);
       // A session that has ended meanwhile is fine; a missing privilege is not.
-      if (!told && told.error().kind == SqlError::Kind::kRights) refused = told.error().words;
+      if (!signalled && signalled.error().kind == SqlError::Kind::kRights) refused = signalled.error().words;
     }
     if (deadline.over()) {
       left->why = refused.empty() ? "they were terminated, but have not exited yet" : refused;
@@ -308,8 +308,9 @@ std::vector<Finding> GuardedTarget::diagnose() {
     return findings;
   }
   const bool of_sql_files = std::ranges::any_of(snap->foreign, may_be_of_sql_files);
-  if (auto refused = refuses_unadopted(*snap); refused && of_sql_files) {
-    findings.push_back({"other tools' history", false, refused->message, "syzygy history adopt"});
+  if (auto refused = refuses_unadopted(*snap, {}, options_.command_flags); refused && of_sql_files) {
+    findings.push_back(
+        {"other tools' history", false, refused->message, suggest(suggested::kHistoryAdopt, options_.command_flags)});
   } else {
     std::string seen;
     for (const ForeignHistory& history : snap->foreign) {
@@ -336,7 +337,7 @@ std::vector<Finding> GuardedTarget::diagnose() {
     findings.push_back({"last run", false,
                         "the last run (token " + std::to_string(snap->claim.token.value) + ", round " +
                             snap->claim.round.value + ") was unfenced, and its end was never confirmed",
-                        "syzygy status"});
+                        suggest(suggested::kStatus, options_.command_flags)});
   }
   for (const BegunStep& begun : snap->begun) {
     if (begun.round.value.empty()) {
@@ -344,10 +345,10 @@ std::vector<Finding> GuardedTarget::diagnose() {
       continue;
     }
     findings.push_back({"unfinished step", false,
-                        begun.ended.empty() ? left_unfinished(begun)
+                        begun.ended.empty() ? left_unfinished(begun, options_.command_flags)
                                             : "step " + begun.id.value + " runs outside a transaction; round " +
                                                   begun.round.value + " started it, and it ended: " + begun.ended,
-                        "syzygy status"});
+                        suggest(suggested::kStatus, options_.command_flags)});
   }
   return findings;
 }

@@ -93,8 +93,8 @@ class GuardedTarget final : public Target {
   template <class T>
   Result<T> reading(std::string_view doing, const std::function<Sql<T>()>& call);
   Sql<Snapshot> read_snapshot(const RoundId& round);  // REQUIRES: a transaction
-  Sql<Snapshot> read_history(const RoundId& round);   // everything except `beginning`
-  Sql<std::optional<Beginning>> read_beginning(const Snapshot& seen);
+  Sql<Snapshot> read_history(const RoundId& round);   // everything except `first_deployment`
+  Sql<std::optional<FirstDeployment>> read_first_deployment(const Snapshot& seen);
   Sql<void> write_settled(const BegunStep& mark, std::string_view who, std::string_view reason, Token token);
   Sql<Result<Adoption>> adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
                                     std::string_view who);
@@ -118,7 +118,7 @@ class GuardedTarget final : public Target {
       std::variant<ClaimRow, Refusal, NotGiven, OtherName>;  // ClaimRow: committed; the claim before this one
   Sql<ClaimStep> try_claim(const ClaimRequest& request);
   void report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy, const OnProgress& progress,
-                      std::string& told);
+                      std::string& last_reported);
 
   // ---- types of the step code
   // The arguments of apply_step().
@@ -161,14 +161,14 @@ class GuardedTarget final : public Target {
     bool costly = false;      // an attempt has worked for longer than the lock timeout before it was refused
     Approach approach;
     Steady::time_point began = Steady::now();
-    Duration wait;        // for locks that would block other sessions
-    Duration limit;       // for the lock that was refused last
-    int attempts = 0;     // that were refused a lock
-    Duration endured{0};  // the total wait, without the time in which statements ran
-    Duration tell_at{0};  // when `endured` is next reported
-    std::string told;     // the blocking transaction that was reported last
-    Backoff in_queue;     // between attempts that block others
-    Backoff in_passing;   // between attempts that hardly do
+    Duration wait;              // for locks that would block other sessions
+    Duration limit;             // for the lock that was refused last
+    int attempts = 0;           // that were refused a lock
+    Duration endured{0};        // the total wait, without the time in which statements ran
+    Duration tell_at{0};        // when `endured` is next reported
+    std::string last_reported;  // the blocking transaction that was reported last
+    Backoff in_queue;           // between attempts that block others
+    Backoff in_passing;         // between attempts that hardly do
   };
   struct Transaction {
     struct {

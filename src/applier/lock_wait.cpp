@@ -94,8 +94,8 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::wait_until_free(const
         ended_autovacuum = first.blocker.pid;
         locking->end_autovacuum(ended_autovacuum);
       }
-      if (waiting.told != first.transaction || waiting.endured >= waiting.tell_at) {
-        waiting.told = first.transaction;
+      if (waiting.last_reported != first.transaction || waiting.endured >= waiting.tell_at) {
+        waiting.last_reported = first.transaction;
         waiting.tell_at = waiting.endured + pause_between_lines(waiting);
         const std::size_t others = holders.size() - 1;
         tell(progress, {.kind = Progress::Kind::kBlocked,

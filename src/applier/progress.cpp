@@ -87,7 +87,7 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
   struct State {
     std::string what;
     Seen seen = {};
-    Steady::time_point told = Steady::now();
+    Steady::time_point reported_at = Steady::now();
     bool said = false;  // a blocked session has been reported
   };
   const auto state = std::make_shared<State>(State{std::move(what)});
@@ -130,8 +130,8 @@ RunOptions GuardedTarget::run_options(const Context& context, std::string what, 
                       .text = words + ": " + state->what +
                               (repeatable && !yields ? " (--yield-after would cancel and retry it)" : ""),
                       .blocker = seen.ahead});
-    } else if (!words.empty() && since(state->told) >= kWorkingEvery) {
-      state->told = Steady::now();
+    } else if (!words.empty() && since(state->reported_at) >= kWorkingEvery) {
+      state->reported_at = Steady::now();
       tell(progress, {.kind = Progress::Kind::kWorking, .text = words + ": " + state->what, .blocker = seen.ahead});
     }
     if (gives_way == YieldPolicy::kWhileWaiting) return seen.ahead && seen.behind_for >= options_.lock_timeout;

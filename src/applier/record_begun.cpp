@@ -26,7 +26,7 @@ Result<void> GuardedTarget::record_begun(const RunInfo& run, const Step& step, b
     if (!fence->has_value() || !*mark || !(*mark)->ended.empty() || (*mark)->direction != step.direction) {
       return refuse(ErrorCode::kFailedPrecondition, "STEP_NOT_BEGUN",
                     "Step " + step.id.value + " is no longer marked as interrupted in " + describe() +
-                        "; nothing was recorded. Check syzygy history.");
+                        "; nothing was recorded. Check " + suggest(suggested::kHistory, options_.command_flags) + ".");
     }
     // Such a step holds no row lock while it runs, only the lock of its session.
     const auto idle = db_->step_lock_free(StepLock::kExclusive);

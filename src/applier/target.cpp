@@ -45,12 +45,12 @@ std::string rebind_command(const TargetOptions& options) {
 // Retries transient errors for up to options.reach_within.
 Result<void> reach(Driver& driver, const TargetOptions& options) {
   const Deadline deadline(options.reach_within);
-  for (bool told = false;;) {
+  for (bool reported = false;;) {
     auto connected = driver.connect();
     if (connected || !connected.error().retry_after || deadline.over() || options.quit.stop_requested()) {
       return connected;
     }
-    if (options.on_unreachable && !std::exchange(told, true)) options.on_unreachable(connected.error().message);
+    if (options.on_unreachable && !std::exchange(reported, true)) options.on_unreachable(connected.error().message);
     static_cast<void>(pause(std::min(*connected.error().retry_after, deadline.left() + Duration{1}), options.quit));
   }
 }
@@ -75,7 +75,9 @@ std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions
   return GuardedTarget(std::move(*driver), std::move(*replicas), options).diagnose();
 }
 
-std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory) {
+std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory,
+                                       const CommandFlags& flags) {
+  const auto adopt_at = [&](const char* id) { return suggest(suggested::kHistoryAdopt, flags, {"--at", id}); };
   const auto refuse = [](const ForeignHistory& theirs, std::string reason, std::string message) {
     return Error{ErrorCode::kFailedPrecondition,
                  std::move(reason),
@@ -105,7 +107,7 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
     }
     return refuse(kept, "HISTORY_NOT_ADOPTED",
                   kept.tool + " " + what + " outside Syzygy (" + kept.table +
-                      "). To record that in Syzygy's history, run: syzygy history adopt.");
+                      "). To record that in Syzygy's history, run: " + suggest(suggested::kHistoryAdopt, flags) + ".");
   }
   if (!snapshot.applied.empty() || snapshot.adopted) return std::nullopt;
   auto theirs = std::ranges::find_if(snapshot.foreign,
@@ -117,17 +119,17 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
   if (!may_be_of_sql_files(*theirs)) {
     return refuse(*theirs, "HISTORY_NOT_ADOPTED",
                   "This database has the history of " + theirs->tool + " (" + theirs->table +
-                      "), which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: "
-                      "syzygy history adopt --at zero (if some of these migrations are already applied, name the last "
-                      "one: syzygy history adopt --at ID).");
+                      "), which does not run SQL files, and Syzygy's history is empty. To ignore that table, run: " +
+                      adopt_at("zero") +
+                      " (if some of these migrations are already applied, name the last "
+                      "one: " +
+                      adopt_at("ID") + ").");
   }
-  return refuse(
-      *theirs, "HISTORY_NOT_ADOPTED",
-      "This database has the history of " + theirs->tool + " (" + theirs->table +
-          "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: syzygy "
-          "history adopt" +
-          (theirs->readable ? "" : " --at ID") +
-          " (if that table belongs to another application: syzygy history adopt --at zero).");
+  return refuse(*theirs, "HISTORY_NOT_ADOPTED",
+                "This database has the history of " + theirs->tool + " (" + theirs->table +
+                    "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +
+                    (theirs->readable ? suggest(suggested::kHistoryAdopt, flags) : adopt_at("ID")) +
+                    " (if that table belongs to another application: " + adopt_at("zero") + ").");
 }
 
 std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
@@ -152,13 +154,13 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
                std::nullopt};
 }
 
-std::string left_unfinished(const BegunStep& mark) {
+std::string left_unfinished(const BegunStep& mark, const CommandFlags& flags) {
   const std::string& id = mark.id.value;
   return "step " + id + " may be partly applied: round " + mark.round.value +
          " started it outside a transaction (token " + std::to_string(mark.token.value) +
-         "), and its outcome is unknown. Inspect the database. If the migration is complete, run syzygy history adopt "
-         "--at " +
-         id + "; if it is safe to repeat, run syzygy history repair " + id;
+         "), and its outcome is unknown. Inspect the database. If the migration is complete, run " +
+         suggest(suggested::kHistoryAdopt, flags, {"--at", id}) + "; if it is safe to repeat, run " +
+         suggest(suggested::kHistoryRepair, flags, {id});
 }
 
 std::string kept_table_stays(const Snapshot& snapshot) {
@@ -177,9 +179,9 @@ std::string kept_table_stays(const Snapshot& snapshot) {
 }
 
 std::optional<Error> refuses_other_name(const std::string& place, const TargetOptions& options,
-                                        const std::string& bears) {
-  if (bears.empty() || options.target.empty() || bears == options.target) return std::nullopt;
-  const std::string theirs = legible(bears);
+                                        const std::string& recorded_name) {
+  if (recorded_name.empty() || options.target.empty() || recorded_name == options.target) return std::nullopt;
+  const std::string theirs = legible(recorded_name);
   const std::string ours = legible(options.target);
   return Error{ErrorCode::kFailedPrecondition,
                "TARGET_NAME_DIFFERS",
@@ -188,7 +190,7 @@ std::optional<Error> refuses_other_name(const std::string& place, const TargetOp
                    ", or --app NAME if this is another application in the same database. If the target was renamed or "
                    "this database is a copy, run: " +
                    rebind_command(options),
-               {{"bears", bears}, {"given", options.target}},
+               {{"bears", recorded_name}, {"given", options.target}},
                std::nullopt};
 }
 

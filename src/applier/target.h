@@ -121,6 +121,7 @@ struct StepFailed {
   bool nothing_left = true;
   bool unfinished = false;  // a statement committed an unknown part of its work; the step's mark remains
   std::string message;      // for display: what happened, where, what remains, and what to do
+  std::string report;       // if `unfinished`: the message for the daemon, without options.command_flags
 };
 // The connection was lost, and the step's outcome is unknown. Call settle().
 struct Lost {
@@ -297,22 +298,23 @@ std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions
 
 // The error that asks for `history adopt`: another tool has a history and Syzygy's is empty, or the tool has changed a
 // kept table (detected only with `directory`). nullopt: nothing to adopt.
-std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory = {});
+std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory = {},
+                                       const CommandFlags& flags = {});
 
 // SCHEMA_DIFFERS, if the history describes another schema than the one that this connection would migrate.
 std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
                                           const Snapshot& snapshot);
 
 // The message for a step with an unknown outcome: which round started it, and what to do.
-std::string left_unfinished(const BegunStep& mark);
+std::string left_unfinished(const BegunStep& mark, const CommandFlags& flags = {});
 
 // "golang-migrate's public.schema_migrations stays at 3 ..." if a kept table cannot represent the history; otherwise
 // "".
 std::string kept_table_stays(const Snapshot& snapshot);
 
-// TARGET_NAME_DIFFERS, if `bears` (the name in the fence row) and options.target are both set and differ. `place` is
-// Target::describe().
+// TARGET_NAME_DIFFERS, if `recorded_name` (the name in the fence row) and options.target are both set and differ.
+// `place` is Target::describe().
 std::optional<Error> refuses_other_name(const std::string& place, const TargetOptions& options,
-                                        const std::string& bears);
+                                        const std::string& recorded_name);
 
 }  // namespace syzygy::migration

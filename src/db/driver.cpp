@@ -55,7 +55,7 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
     case SqlError::Kind::kReadOnly:
       code = ErrorCode::kPermissionDenied;
       metadata["read_only"] = "true";
-      otherwise = "The database is read-only.";
+      otherwise = "The database is read-only. Set --database to one that accepts writes.";
       break;
     case SqlError::Kind::kCancelled:
     case SqlError::Kind::kGaveWay:

@@ -66,7 +66,7 @@ class Catalog {
   // `table` is spelled as in ForeignTable.
   virtual Sql<bool> has_table(const std::string& table) = 0;
   // The objects that belong neither to the system, to an extension nor to Syzygy.
-  virtual Sql<std::vector<Standing>> standing() = 0;
+  virtual Sql<std::vector<ExistingObject>> existing_objects() = 0;
 };
 
 enum class StepLock : std::uint8_t { kShared, kExclusive };

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "migration/plan/suggestion.h"
 #include "migration/source/project.h"
 
 namespace syzygy::migration {
@@ -46,6 +47,7 @@ struct TargetOptions {
   std::vector<std::string> replicas = {};
   // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
   std::string password_command = {};
+  CommandFlags command_flags = {};  // for the commands that messages suggest
 };
 
 }  // namespace syzygy::migration

@@ -35,9 +35,9 @@ std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::ve
 }
 
 // Which steps a table records as applied. Indexed, because both sides may have thousands.
-class Said {
+class RecordedVersions {
  public:
-  Said(const ForeignHistory& theirs, const std::vector<KnownStep>& directory)
+  RecordedVersions(const ForeignHistory& theirs, const std::vector<KnownStep>& directory)
       : theirs_(theirs), repeatables_(theirs.repeatables.begin(), theirs.repeatables.end()) {
     for (const std::string& version : versions_in(theirs, directory)) {
       keys_.insert(step_key(StepId{version}));
@@ -128,9 +128,9 @@ const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, cons
     const ForeignTool* tool = foreign_tool(theirs.tool);
     if (!theirs.readable || theirs.dirty || tool == nullptr || tool->keep == nullptr) return false;
     if (tool->knows != nullptr && !std::ranges::all_of(directory, tool->knows)) return false;
-    const Said said(theirs, directory);
+    const RecordedVersions recorded(theirs, directory);
     return first_unknown(theirs, directory) == nullptr && std::ranges::all_of(directory, [&](const KnownStep& step) {
-             return said.applied(step) == ours.contains(step_key(step.id));
+             return recorded.applied(step) == ours.contains(step_key(step.id));
            });
   });
   return found == foreign.end() ? nullptr : &*found;
@@ -147,7 +147,8 @@ std::string dirty_history_message(const ForeignHistory& theirs) {
 }
 
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
-                                             const std::vector<KnownStep>& directory, const std::optional<StepId>& at) {
+                                             const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+                                             const CommandFlags& flags) {
   if (at.has_value()) {
     if (at->value == "zero") return std::vector<KnownStep>{};
     const KnownStep* last = find(directory, *at);
@@ -179,7 +180,8 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
         (which.empty() || foreign.size() == 1 ? "This database has no readable history table of another tool" +
                                                     (which.empty() ? std::string() : " (found: " + which + ")")
                                               : "This database has several history tables: " + which) +
-            ". Name the last applied migration: syzygy history adopt --at ID (or --at zero).");
+            ". Name the last applied migration: " + suggest(suggested::kHistoryAdopt, flags, {"--at", "ID"}) +
+            " (or --at zero).");
   }
   const ForeignHistory& theirs = *usable.front();
   if (theirs.dirty) {
@@ -192,10 +194,10 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
                        " as applied, but the migrations directory has no such migration. Check --dir and the image "
                        "version, or pass --at ID. If that table belongs to another application, pass --at zero.");
   }
-  const Said said(theirs, directory);
+  const RecordedVersions recorded(theirs, directory);
   std::vector<KnownStep> adopted;
   std::ranges::copy_if(directory, std::back_inserter(adopted),
-                       [&](const KnownStep& step) { return said.applied(step); });
+                       [&](const KnownStep& step) { return recorded.applied(step); });
   return adopted;
 }
 
@@ -216,9 +218,9 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
     // The table was not updated while the applied steps had a gap.
     if (!can_say.possible && (ours_too || !says)) return drift;
   }
-  const Said said(kept, directory);
+  const RecordedVersions recorded(kept, directory);
   for (const KnownStep& step : directory) {
-    const bool theirs = said.applied(step);
+    const bool theirs = recorded.applied(step);
     const bool here = ours.contains(step_key(step.id));
     if (theirs && !here) drift.applied.push_back(step);
     if (here && !theirs && !step.repeatable && !stays_in_a_gap && is_number(step_key(step.id).substr(0, 1))) {

@@ -10,6 +10,7 @@
 
 #include "db/driver.h"
 #include "history/records.h"
+#include "migration/plan/suggestion.h"
 
 namespace syzygy::migration {
 
@@ -23,7 +24,8 @@ Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates
 // The steps to record as applied, in directory order. `at` overrides the table with everything up to that id; "zero"
 // means nothing. Errors: FOREIGN_DIRTY, FOREIGN_UNKNOWN_VERSION, NOTHING_TO_ADOPT, STEP_UNKNOWN.
 Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& foreign,
-                                             const std::vector<KnownStep>& directory, const std::optional<StepId>& at);
+                                             const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+                                             const CommandFlags& flags = {});
 
 // The table that records exactly the adopted steps and can be kept. nullptr if there is none.
 const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,

@@ -292,17 +292,17 @@ Sql<bool> Ledger::prepare(const Identity& here) {
     auto mine = db_.lock_for_prepare();
     if (!mine) return std::unexpected(mine.error());
     if (!*mine) return false;
-    auto stands = version();
-    if (!stands) return std::unexpected(stands.error());
-    if (*stands == 0) {
+    auto found_version = version();
+    if (!found_version) return std::unexpected(found_version.error());
+    if (*found_version == 0) {
       if (auto created = db_.create_schema(); !created) return std::unexpected(created.error());
     }
-    for (int next = *stands + 1; next <= kLedgerVersion; ++next) {
+    for (int next = *found_version + 1; next <= kLedgerVersion; ++next) {
       for (const std::string& statement : layout_sql(db_, next)) {
         if (auto done = write(statement); !done) return std::unexpected(done.error());
       }
     }
-    if (*stands != kLedgerVersion) {
+    if (*found_version != kLedgerVersion) {
       auto done = write(ledger_sql(db_, "write version"), {std::to_string(kLedgerVersion)});
       if (!done) return std::unexpected(done.error());
     }

@@ -36,7 +36,7 @@ struct RunInfo {
   Token token;
   IncarnationId incarnation;
   std::string who;                   // "eu-west (host ci-7, user deploy)": goes into the history
-  bool first_deployment = false;     // applies both stages; its first step records that for Beginning
+  bool first_deployment = false;     // applies both stages; its first step records that for FirstDeployment
   std::vector<KnownStep> directory;  // all of it, in order: needed while another tool's table is kept
 
   [[nodiscard]] Grant grant() const { return {round, token, incarnation}; }
@@ -123,9 +123,9 @@ struct Snapshot {
   std::vector<Step> recent;
   std::vector<BegunStep> begun;
   std::optional<OutcomeRow> last_outcome;
-  std::optional<OutcomeRow> outcome;   // of the round that was asked for
-  bool adopted = false;                // adopt() was called, so other tools' tables no longer block a run
-  std::optional<Beginning> beginning;  // nullopt: this application has used the database
+  std::optional<OutcomeRow> outcome;                // of the round that was asked for
+  bool adopted = false;                             // adopt() was called, so other tools' tables no longer block a run
+  std::optional<FirstDeployment> first_deployment;  // nullopt: this application has used the database
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
 };

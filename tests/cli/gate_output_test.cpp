@@ -4,6 +4,7 @@
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/vote.h"
+#include "client/cli/output/daemon_text.h"
 #include "client/cli/output/gate_report.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
@@ -107,7 +108,7 @@ TEST(SuggestedCommand, IsBuiltFromItsArguments) {
   next.set_command("syzygy presence --target orders");
   const std::string completed = complete_command(next, mine);
   EXPECT_EQ(completed, "syzygy presence --target orders --token-file token");
-  EXPECT_EQ(complete_commands(mine, completed), completed);
+  EXPECT_EQ(complete_daemon_text(mine, completed), completed);
 }
 
 TEST(SuggestedCommand, ApplyingADeferredStepUsesTheWaitingRoundsQuorum) {
@@ -122,7 +123,7 @@ TEST(SuggestedCommand, ApplyingADeferredStepUsesTheWaitingRoundsQuorum) {
   round.mutable_quorum()->set_parties(3);
   round.mutable_plan()->add_steps()->set_id("0003");
   EXPECT_EQ(
-      complete_commands(settings_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
+      complete_daemon_text(settings_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
       "run syzygy migrate --post-deploy --to 0003 --target orders --party eu --quorum 3 --release v43; then");
   EXPECT_EQ(settings_to_apply(mine, view, "0002").quorum.value_or(0), 1U);
 }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/cli/output/daemon_text.h"
 #include "client/cli/output/suggested_command.h"
 
 namespace syzygy::cli {
@@ -113,13 +114,28 @@ TEST(Retyped, WorksAsItIsPrinted) {
   EXPECT_EQ(connection_flags(settings), " --database URL --daemon db:7411");
 }
 
+TEST(Suggestion, HasTheFlagsThatItsCommandNeeds) {
+  Settings settings;
+  settings.target = "orders";
+  settings.database = "sqlite:///o.db";
+  settings.dir = "m";
+  settings.daemon = "db:7411";
+  const CommandFlags flags = command_flags(settings);
+  EXPECT_EQ(suggest(suggested::kHistoryAdopt, flags, {"--at", "a b"}),
+            "syzygy history adopt --at 'a b' --target orders --database sqlite:///o.db --dir m");
+  EXPECT_EQ(suggest(suggested::kHistoryRepair, flags, {"1"}),
+            "syzygy history repair 1 --database sqlite:///o.db --reason \"...\"");
+  EXPECT_EQ(suggest(suggested::kStatus, flags, {"--target", "other"}), "syzygy status --target other --daemon db:7411");
+  EXPECT_EQ(suggest(suggested::kResolve, CommandFlags{}), "syzygy resolve");
+}
+
 TEST(Words, ACommandThatIsAdvisedIsWhole) {
   Settings settings;
   settings.target = "orders";
   settings.database = "sqlite:///o.db";
   settings.dir = "m";
   settings.daemon = "db:7411";
-  const auto whole = [&](const std::string& message) { return complete_commands(settings, message); };
+  const auto whole = [&](const std::string& message) { return complete_daemon_text(settings, message); };
   const std::string all = " --target orders --database sqlite:///o.db --dir m";
   EXPECT_EQ(whole("With: syzygy history adopt (or syzygy history adopt --at zero)."),
             "With: syzygy history adopt" + all + " (or syzygy history adopt --at zero" + all + ").");

@@ -21,6 +21,14 @@ class Names(CliTest):
         for word in (bound, site.target, "--app", f"syzygy target rebind {site.target}"):
             self.assertIn(word, run.err)
 
+    def test_a_command_in_the_users_own_text_is_not_completed(self) -> None:
+        site = self.site(m0001_bad='INSERT INTO "syzygy migrate --to 1" VALUES (1);')
+        for more in ((), ("--break-glass", "--ignore-gate", "--reason", "INC-1")):
+            run = site.alone(*more)
+            self.assertEqual(run.code, 80, run.err)
+            self.assertIn("no such table: syzygy migrate --to 1", run.err)
+            self.assertNotIn("--to 1 --", run.err)
+
     def two_names(self, postgres: bool) -> None:
         site = self.site(postgres, m0001_users=USERS)
         self.assertEqual(site.alone().code, 0)

@@ -237,34 +237,34 @@ TEST(MigrationPlan, StagesAreTheSameWhateverIsApplied) {
 
 // --- the first deployment into a database
 
-PlanRequest first(std::vector<Standing> standing, PlanStage stage = PlanStage::kPreDeploy) {
+PlanRequest first(std::vector<ExistingObject> existing_objects, PlanStage stage = PlanStage::kPreDeploy) {
   PlanRequest made = request(stage);
-  made.beginning = Beginning{false, std::move(standing)};
+  made.first_deployment = FirstDeployment{false, std::move(existing_objects)};
   return made;
 }
 const std::vector<Migration> kPast = {migration("1", kAdd), migration("2", "UPDATE a SET x = 1"),
                                       migration("3", kDropOfA), migration("4", "CREATE INDEX i ON a (x)")};
 
 TEST(FirstDeployment, HasNothingToSpare) {
-  for (const std::vector<Standing>& beside :
-       {std::vector<Standing>{}, {{"public", "schema_migrations"}}, {{"public", "b"}, {"other", "a", false}}}) {
+  for (const std::vector<ExistingObject>& beside :
+       {std::vector<ExistingObject>{}, {{"public", "schema_migrations"}}, {{"public", "b"}, {"other", "a", false}}}) {
     const MigrationPlan all = plan(kPast, {}, first(beside));
     EXPECT_THAT(ids(all), ElementsAre("1", "2", "3", "4"));
     EXPECT_EQ(all.plan.stage, PlanStage::kAll);
-    EXPECT_NE(all.beginning, "");
+    EXPECT_NE(all.first_deployment_reason, "");
   }
 }
 
 TEST(FirstDeployment, WhoLooksLaterComesToTheRestOfTheSamePlan) {
   const MigrationPlan whole = plan(kPast, {}, first({}));
   PlanRequest later = request(PlanStage::kPreDeploy);
-  later.beginning = Beginning{true, {}};
+  later.first_deployment = FirstDeployment{true, {}};
   const MigrationPlan rest = plan(kPast, {applied(kPast[0]), applied(kPast[1]), applied(kPast[2])}, later);
   EXPECT_EQ(proper_suffix_at(whole.plan, rest.plan), 3u);
 }
 
 TEST(FirstDeployment, IsNoneWhereTheMigrationsChangeWhatStands) {
-  for (const Standing& used : {Standing{"public", "a"}, Standing{"public", "A"}}) {
+  for (const ExistingObject& used : {ExistingObject{"public", "a"}, ExistingObject{"public", "A"}}) {
     EXPECT_FALSE(make_plan(kPast, {}, first({used})));
   }
   const std::vector<Migration> hidden = {migration("1", kAdd),

@@ -111,10 +111,10 @@ class AwaitedRun final : public Awaited {
       return last.stage() == stage_ && hashes_.contains(last.plan_hash());
     });
     if (is_last) return Lack{};
-    const bool stands = stood_ || std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
-                          return round.state() == v1::ROUND_STATE_SUCCEEDED && hashes_.contains(round.plan_hash());
-                        });
-    return stands ? Lack{{}, newest(target), false} : Lack{{given_}, {}, false};
+    const bool is_applied = stood_ || std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
+                              return round.state() == v1::ROUND_STATE_SUCCEEDED && hashes_.contains(round.plan_hash());
+                            });
+    return is_applied ? Lack{{}, newest(target), false} : Lack{{given_}, {}, false};
   }
 
   [[nodiscard]] bool learns() const override { return true; }

@@ -10,6 +10,7 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
 #include "migration/plan/stage_order.h"
@@ -19,7 +20,7 @@ namespace {
 
 int left(const Context& context) {
   return fail(context, kExitSignalBase + context.stop.signal(),
-              "interrupted by a signal; any open transaction was rolled back");
+              "interrupted by a signal; any open transaction was rolled back. Rerun this command to continue");
 }
 
 // Prints why a run ended, unless it succeeded, and returns the exit code.
@@ -29,12 +30,14 @@ struct ExitCodeOf {
   std::string step;  // at which it ended
 
   int operator()(const migration::Completed&) const { return kExitOk; }
-  int operator()(const migration::Changed& changed) const { return fail(context, kExitFailed, changed.detail); }
+  int operator()(const migration::Changed& changed) const {
+    return fail(context, kExitFailed, changed.detail + ". Rerun this command to recompute the plan");
+  }
   int operator()(const migration::FencedOut&) const {
     return fail(context, kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
   }
   int operator()(const migration::StepFailed& failed) const {
-    return fail(context, kExitFailed, migrations.in_its_words(failed.message));
+    return fail(context, kExitFailed, migrations.in_tool_syntax(failed.message));
   }
   int operator()(const migration::Cancelled&) const { return left(context); }
   int operator()(const migration::NotPending&) const {
@@ -44,10 +47,11 @@ struct ExitCodeOf {
     return fail(context, kExitFailed, unstable_text(step, unstable));
   }
   int operator()(const migration::PartlyApplied&) const {
+    const CommandFlags flags = command_flags(context.settings);
     return fail(context, kExitIndeterminate,
-                partly_applied_text(step) +
-                    ". Inspect the database. If the step is complete, run syzygy history adopt " + "--at " + step +
-                    "; if it can run again, run syzygy history repair " + step);
+                partly_applied_text(step) + ". Inspect the database. If the step is complete, run " +
+                    suggest(suggested::kHistoryAdopt, flags, {"--at", step}) + "; if it can run again, run " +
+                    suggest(suggested::kHistoryRepair, flags, {step}));
   }
   int operator()(const migration::Unsettled& unsettled) const {
     return fail(context, kExitIndeterminate,
@@ -78,10 +82,10 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
   if (auto prepared = migrations.target().prepare(); !prepared)
     return fail(context, kExitDatabase, prepared.error().message);
   // This plan is discarded before the real one is computed under the fence, because both may be large.
-  if (const auto looked = migrations.look_before_applying(); !looked) {
-    return fail(context, plan_exit_code(looked.error()), looked.error().message);
-  } else if (looked->plan.steps.empty()) {
-    const std::string deferred = deferred_text(looked->plan);
+  if (const auto current = migrations.look_before_applying(); !current) {
+    return fail(context, plan_exit_code(current.error()), current.error().message);
+  } else if (current->plan.steps.empty()) {
+    const std::string deferred = deferred_text(current->plan);
     context.reporter.say(deferred.empty() ? "nothing to do: no migration is pending"
                                           : count_text(0, !s.revert_to.empty()) + deferred);
     return kExitOk;
@@ -102,21 +106,24 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
   if (const Error* error = std::get_if<Error>(&begun)) return fail(context, kExitDatabase, error->message);
   if (std::holds_alternative<migration::ClaimCancelled>(begun)) return left(context);
   if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&begun)) {
-    return fail(context, kExitElsewhere, "blocked by " + blocked->blocker.session);
+    return fail(context, kExitElsewhere,
+                "blocked by " + blocked->blocker.session + "; wait for it or end it, then rerun this command");
   }
   const auto& started = std::get<migration::BreakGlassStarted>(begun);
   const auto give_up = [&](int code, const std::string& why) {
     static_cast<void>(migrations.target().break_glass_end());
     return fail(context, code, why);
   };
-  auto plan = migrations.plan(started.snapshot);
+  auto plan = migrations.plan(started.snapshot, command_flags(s));
   if (!plan) return give_up(kExitPlan, plan.error().message);
-  if (auto ordered = check_stage_order(*plan); !ordered) return give_up(kExitPlan, ordered.error().message);
+  if (auto ordered = check_stage_order(*plan, command_flags(s)); !ordered)
+    return give_up(kExitPlan, ordered.error().message);
   for (const PlannedStep& step : plan->steps) {
     if (const auto* mark = migration::unfinished(started.snapshot, step.step.id)) {
-      return give_up(kExitIndeterminate, migration::left_unfinished(*mark) + ". Nothing was applied.");
+      return give_up(kExitIndeterminate,
+                     migration::left_unfinished(*mark, command_flags(s)) + ". Nothing was applied.");
     }
-    const bool no_old_code = !plan->beginning.empty();  // a first deployment
+    const bool no_old_code = !plan->first_deployment_reason.empty();  // a first deployment
     if (step.step.stage != Stage::kPreDeploy && !args.ignore_gate && !no_old_code) {
       const bool known = step.step.stage == Stage::kPostDeploy;
       return give_up(kExitGate, "step " + step.step.id.value + (known ? " is post-deploy" : " may break old code") +
@@ -130,7 +137,7 @@ int run_break_glass(const Context& context, const MigrateArgs& args) {
   run.token = started.token;
   run.incarnation = request.incarnation;
   run.who = "break-glass: " + request.who;
-  run.first_deployment = !plan->beginning.empty() && plan->plan.stage == PlanStage::kAll;
+  run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
   run.directory = migrations.known();
   const int code = apply_all(context, migrations, *plan, std::move(run));
   if (auto ended = migrations.target().break_glass_end(); !ended && code == kExitOk) {

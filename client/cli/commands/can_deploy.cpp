@@ -85,7 +85,7 @@ class DeployCheck {
 
   [[nodiscard]] int refused(const Error& error) const {
     if (error.reason == "TARGET_UNKNOWN") {
-      return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY, complete_commands(s_, error_text(s_, error)));
+      return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY, error_text(s_, error));
     }
     if (error.code != ErrorCode::kUnimplemented) return fail(context_, error);
     return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY,
@@ -99,7 +99,8 @@ class DeployCheck {
 
   [[nodiscard]] int cannot_list() const {
     return cannot_tell(v1::Compatibility::KIND_UNKNOWN_RELEASE,
-                       fmt::format("cannot compare more than {} migrations, or an ID longer than {} bytes",
+                       fmt::format("cannot compare more than {} migrations, or an ID longer than {} bytes; squash old "
+                                   "migrations, or shorten the ID",
                                    kPlanStepsMax, kNameBytesMax));
   }
 

@@ -135,6 +135,7 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
   PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
+  request.command_flags = {};  // the report is read on other machines
   std::vector<AppliedStep> applied;
   for (const Migration& migration : migrations) {
     if (!is_pending(settings, files, migration)) applied.push_back({migration.id, "", std::nullopt});

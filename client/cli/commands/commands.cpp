@@ -17,7 +17,7 @@ std::shared_ptr<Client> open_client(const Context& context, int& code) {
   const Settings& s = context.settings;
   auto endpoints = parse_endpoints(s.daemon);
   if (!endpoints) {
-    code = fail(context, endpoints.error());
+    code = fail_locally(context, endpoints.error());
     return nullptr;
   }
   ClientOptions options;
@@ -34,7 +34,7 @@ std::shared_ptr<Client> open_client(const Context& context, int& code) {
   options.user_agent = "syzygy/" + std::string(kVersion);
   auto client = Client::open(std::move(options));
   if (!client) {
-    code = fail(context, client.error());
+    code = fail_locally(context, client.error());
     return nullptr;
   }
   code = 0;
@@ -73,8 +73,10 @@ int fail(const Context& context, const Error& error) {
   return fail(context, exit_code(error), error_text(context.settings, error));
 }
 
+int fail_locally(const Context& context, const Error& error) { return fail(context, exit_code(error), error.message); }
+
 int fail(const Context& context, int code, const std::string& message) {
-  context.reporter.say(complete_commands(context.settings, message));
+  context.reporter.say(message);
   return code;
 }
 

@@ -56,8 +56,10 @@ Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Cli
 // with advice to upgrade for `feature`, and returns any other unchanged.
 Error explain_old_daemon(Error error, const std::string& feature);
 
-// Prints the error, with its suggested commands completed, and returns the exit code.
+// Each prints an error and returns the exit code. The first is for a failed call to the daemon, and completes the
+// commands in the daemon's text. The others print the message unchanged.
 int fail(const Context& context, const Error& error);
+int fail_locally(const Context& context, const Error& error);
 int fail(const Context& context, int code, const std::string& message);
 
 // Returns 0 if `value` is set. Otherwise prints the ways to set it and returns kExitUsage.

@@ -70,6 +70,18 @@ class Doctor {
     findings_.push_back({std::move(name), true, std::move(cause), std::move(next)});
   }
 
+  // This command again, with `arguments` in place of the flags that they set.
+  [[nodiscard]] std::string doctor_with(const std::vector<std::string>& arguments) const {
+    Settings rest = s_;
+    for (const std::string& argument : arguments) {
+      if (argument == "--server-name") rest.server_name.clear();
+      if (argument != "--ca-file") continue;
+      rest.ca_file.clear();
+      rest.tls = false;
+    }
+    return suggest(suggested::kDoctor, command_flags(rest), arguments);
+  }
+
   void check_settings() {
     if (s_.database.empty())
       skipped("database", "skipped, because --database is not set",
@@ -127,7 +139,7 @@ class Doctor {
     std::size_t seen = 0;
     for (;;) {
       const auto page = client_->list_targets(request, Bound{BootClock::now() + kProbeMax, &context_.stop});
-      if (!page) return bad("targets", page.error().message, with_connection_flags("syzygy status", s_));
+      if (!page) return bad("targets", page.error().message, suggest(suggested::kStatus, {.daemon = daemon_flags(s_)}));
       for (const auto& target : page->targets()) {
         if (!target.archived()) check_listed(target, ++seen <= kTargetsInspectedMax);
       }
@@ -137,7 +149,7 @@ class Doctor {
     if (findings_.size() == findings_before) good("targets", fmt::format("{} known, none needs attention", seen));
     if (seen > kTargetsInspectedMax) {
       skipped("instances", fmt::format("checked only for the first {} targets", kTargetsInspectedMax),
-              with_connection_flags("syzygy doctor --target NAME", s_));
+              doctor_with({"--target", "NAME"}));
     }
   }
 
@@ -234,22 +246,20 @@ class Doctor {
         bad(name, seen.said, "systemctl status syzygyd   # on that host; or start it: syzygyd");
         break;
       case Answer::kWantsTls:
-        bad(name, seen.said, with_connection_flags("syzygy doctor --tls --ca-file CA-FILE", s_));
+        bad(name, seen.said, doctor_with({"--tls", "--ca-file", "CA-FILE"}));
         break;
       case Answer::kNoTls:
         bad(name, seen.said, "syzygy doctor --daemon " + endpoint.text() + "   # without --tls and --ca-file");
         break;
       case Answer::kUntrusted:
         bad(name, seen.said,
-            with_connection_flags(
-                "syzygy doctor --ca-file CA-FILE   # of the authority that signed the daemon's certificate", s_));
+            doctor_with({"--ca-file", "CA-FILE"}) + "   # of the authority that signed the daemon's certificate");
         break;
       case Answer::kExpired:
-        bad(name, seen.said, with_connection_flags("syzygy doctor   # after renewing the certificate", s_));
+        bad(name, seen.said, doctor_with({}) + "   # after renewing the certificate");
         break;
       case Answer::kWrongName:
-        bad(name, seen.said,
-            with_connection_flags("syzygy doctor --server-name NAME   # a name in the daemon's certificate", s_));
+        bad(name, seen.said, doctor_with({"--server-name", "NAME"}) + "   # a name in the daemon's certificate");
         break;
       default:
         bad(name, seen.said, "ping " + endpoint.host);
@@ -276,7 +286,7 @@ class Doctor {
         target_unknown_ = true;
         good("target " + s_.target, "not known to the daemon yet; no party has joined");
       } else {
-        bad("target " + s_.target, answer.error().message, with_connection_flags("syzygy status", s_));
+        bad("target " + s_.target, answer.error().message, suggest(suggested::kStatus, {.daemon = daemon_flags(s_)}));
       }
       return;
     }
@@ -347,22 +357,22 @@ class Doctor {
     if (s_.database.empty()) return;
     auto opened = Migrations::open(context_);
     if (!opened) return;  // already reported
-    const auto looked = opened->look();
-    if (!looked && looked.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
+    const auto current = opened->look();
+    if (!current && current.error().reason == "TARGET_NAME_DIFFERS") return;  // likewise
     const bool disagrees =
-        !looked && (looked.error().reason == "STEP_CHANGED" || looked.error().reason == "OUT_OF_ORDER");
-    if (!looked && !disagrees) return bad("plan", looked.error().message, "syzygy plan --dir " + for_shell(s_.dir));
-    if (!looked) {
-      return bad("history", "the directory disagrees with the history in the database: " + looked.error().message,
-                 with_connection_flags("syzygy history --database URL", s_));
+        !current && (current.error().reason == "STEP_CHANGED" || current.error().reason == "OUT_OF_ORDER");
+    if (!current && !disagrees) return bad("plan", current.error().message, "syzygy plan --dir " + for_shell(s_.dir));
+    if (!current) {
+      return bad("history", "the directory disagrees with the history in the database: " + current.error().message,
+                 suggest(suggested::kHistory, command_flags(s_)));
     }
     std::string more;
-    for (const StepId& id : looked->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
+    for (const StepId& id : current->plan.not_in_directory) more += (more.empty() ? "" : ", ") + id.value;
     if (!more.empty()) {
       return bad("history", "applied, but not in this directory: " + more + " (is this an older image?)",
-                 with_connection_flags("syzygy history --database URL", s_));
+                 suggest(suggested::kHistory, command_flags(s_)));
     }
-    good("history", fmt::format("agrees with the directory; {} pending", looked->plan.steps.size()));
+    good("history", fmt::format("agrees with the directory; {} pending", current->plan.steps.size()));
   }
 
   void print() const {

@@ -67,11 +67,11 @@ class ExecRunner : public Runner {
     request.fenced = false;
     request.wait_max = time_left(*session_);
     const Cancellation stop(*session_, Duration{0}, stops_unfenced_run);
-    std::string told;
+    std::string last_printed;
     const auto say = [&](const migration::Progress& p) {
       if (p.kind != migration::Progress::Kind::kWarning) session_->progress(to_proto(args_.plan_hash, 0, p));
-      if (p.text != told) print_progress(context_.reporter, "", p);
-      told = p.text;
+      if (p.text != last_printed) print_progress(context_.reporter, "", p);
+      last_printed = p.text;
     };
     auto result = target_->claim(request, say, stop.token());
     if (const Error* error = std::get_if<Error>(&result)) {
@@ -118,7 +118,7 @@ class ExecRunner : public Runner {
     if (const int code = child.start(args_.child, environment); code != 0) {
       return failed("the command " + args_.child.front() + (code == 127 ? " was not found" : " cannot be executed") +
                         "; nothing was run",
-                    code);
+                    code, ". Check its path and permissions");
     }
     context_.reporter.say(fmt::format("running {} (pid {})", args_.child.front(), child.pid()));
     migration::Progress started;
@@ -134,7 +134,8 @@ class ExecRunner : public Runner {
     SYZYGY_KILL_POINT("applier.after_step");
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(token, session_->incarnation()));
     if (child.code() != 0)
-      return failed(fmt::format("{} exited with code {}", args_.child.front(), child.code()), child.code());
+      return failed(fmt::format("{} exited with code {}", args_.child.front(), child.code()), child.code(),
+                    "; see its output, fix the error and rerun this command");
     RunReported done;
     done.result.result = v1::ReportRequest::RESULT_SUCCEEDED;
     done.result.message = args_.child.front() + " succeeded";
@@ -153,8 +154,10 @@ class ExecRunner : public Runner {
     return info;
   }
 
-  static RunEnd failed(std::string message, int code) {
+  // `hint` is only printed here: the daemon redacts a message that it does not know.
+  static RunEnd failed(std::string message, int code, const std::string& hint = {}) {
     RunReported report;
+    if (!hint.empty()) report.local_message = message + hint;
     report.result.result = v1::ReportRequest::RESULT_FAILED;
     report.result.message = std::move(message);
     report.result.exit_code = code;

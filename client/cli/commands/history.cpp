@@ -100,10 +100,10 @@ int of_daemon(const Context& context) {
 // If `at` is an interrupted migration, records it with its stage. Target::adopt() records none, and a post-deploy
 // migration that is still pending below it would then be refused as out of order. False: it is not such a migration.
 Result<bool> record_interrupted(const Settings& settings, Migrations& migrations, const StepId& at) {
-  const auto looked = migrations.look();
-  if (!looked || looked->snapshot.applied.empty()) return false;
-  const migration::BegunStep* mark = migration::unfinished(looked->snapshot, at);
-  const std::vector<Step>& pending = looked->plan.plan.steps;
+  const auto current = migrations.look();
+  if (!current || current->snapshot.applied.empty()) return false;
+  const migration::BegunStep* mark = migration::unfinished(current->snapshot, at);
+  const std::vector<Step>& pending = current->plan.plan.steps;
   const auto step = std::ranges::find_if(pending, [&](const Step& one) { return same_id(one.id, at); });
   if (mark == nullptr || step == pending.end() || mark->direction != step->direction) return false;
   migration::RunInfo run;

@@ -25,11 +25,12 @@ Result<Lack> HistoryReader::look() {
   // An application may read the schema without having it first on its path.
   if (snapshot->other_schema && snapshot->other_schema->excluded)
     return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
-  if (auto refusal = migration::refuses_unadopted(*snapshot, migration::known_steps(directory_)))
+  if (auto refusal =
+          migration::refuses_unadopted(*snapshot, migration::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
   history_ = migration::applied_steps(*snapshot);
   PlanRequest request = request_;
-  request.beginning = snapshot->beginning;
+  request.first_deployment = snapshot->first_deployment;
   const auto plan = make_plan(directory_, *history_, request);
   if (!plan) return std::unexpected(plan.error());
   return lack_of(*plan);

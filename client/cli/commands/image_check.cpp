@@ -53,7 +53,8 @@ int check_image(const Context& context, const WaitArgs& args, const v1::Manifest
   if (answer) return report_image(context, args, answer->compatibility());
   if (answer.error().code == ErrorCode::kUnimplemented) return kExitOk;  // an older daemon
   if (args.fail_on_incompatible) return fail(context, answer.error());
-  context.reporter.warn("could not check that this image is compatible with the schema: " + answer.error().message);
+  context.reporter.warn("could not check that this image is compatible with the schema: " + answer.error().message +
+                        " (continuing without the check)");
   return kExitOk;
 }
 

@@ -22,7 +22,7 @@ namespace syzygy::cli {
 namespace {
 
 bool is_first_deployment(const MigrationPlan& plan) {
-  return !plan.beginning.empty() && plan.plan.stage == PlanStage::kAll;
+  return !plan.first_deployment_reason.empty() && plan.plan.stage == PlanStage::kAll;
 }
 
 bool is_prefix_of(const Plan& part, Plan whole) {
@@ -44,36 +44,45 @@ class NativeRunner : public Runner {
   // The deferred migration that the plan was refused for, and that the error advises applying first; empty if none.
   [[nodiscard]] const std::string& needed_first() const { return needed_first_; }
 
+  // That error again, with other flags in the command that it suggests. nullopt if it no longer occurs.
+  std::optional<std::string> refusal_with(const CommandFlags& flags) {
+    const auto snapshot = migrations_.target().snapshot();
+    if (!snapshot) return std::nullopt;
+    const auto plan = migrations_.plan(*snapshot, flags);
+    if (plan || plan.error().reason != "PLAN_AMBIGUOUS") return std::nullopt;
+    return plan.error().message;
+  }
+
   Result<Pending> read_pending(ReadCause cause) override {
-    auto looked = migrations_.look_before_applying();
+    auto current = migrations_.look_before_applying();
     const bool ambiguous =
-        !looked && looked.error().reason == "PLAN_AMBIGUOUS" && looked.error().metadata.contains("depends_on");
-    needed_first_ = ambiguous ? looked.error().metadata.at("depends_on") : "";
-    if (!looked) return std::unexpected(looked.error());
-    first_deployment_ = is_first_deployment(looked->plan);
-    count_done(cause, *looked);
-    if (const std::string why = why_everything(context_.settings, looked->plan);
+        !current && current.error().reason == "PLAN_AMBIGUOUS" && current.error().metadata.contains("depends_on");
+    needed_first_ = ambiguous ? current.error().metadata.at("depends_on") : "";
+    if (!current) return std::unexpected(current.error());
+    first_deployment_ = is_first_deployment(current->plan);
+    count_done(cause, *current);
+    if (const std::string why = why_everything(context_.settings, current->plan);
         cause == ReadCause::kFirst && !why.empty()) {
       context_.reporter.say(why);
     }
-    auto identity = migrations_.target().identity(looked->snapshot);
+    auto identity = migrations_.target().identity(current->snapshot);
     if (!identity) return std::unexpected(identity.error());
-    named_ = looked->snapshot.target == context_.settings.target;
-    deferred_ = deferred_text(looked->plan);
-    for (const Step& step : looked->plan.plan.steps) {
+    named_ = current->snapshot.target == context_.settings.target;
+    deferred_ = deferred_text(current->plan);
+    for (const Step& step : current->plan.plan.steps) {
       if (step.stage == Stage::kUnknown) last_unknown_ = step.id;
     }
     Pending pending;
-    if (!looked->plan.plan.steps.empty()) pending.plan = to_proto(looked->plan.plan);
-    for (int i = 0; const PlannedStep& step : looked->plan.steps)
+    if (!current->plan.plan.steps.empty()) pending.plan = to_proto(current->plan.plan);
+    for (int i = 0; const PlannedStep& step : current->plan.steps)
       pending.plan->mutable_steps(i++)->set_name(whole_name(step));
     pending.binding = binding_of(*identity, context_.settings.application);
-    pending.snapshot = snapshot_of(looked->snapshot, looked->snapshot.recent, looked->plan.last_known);
-    if (auto applied = applied_list_of(migration::applied_steps(looked->snapshot))) {
+    pending.snapshot = snapshot_of(current->snapshot, current->snapshot.recent, current->plan.last_known);
+    if (auto applied = applied_list_of(migration::applied_steps(current->snapshot))) {
       *pending.snapshot->mutable_applied() = std::move(*applied);
     }
     if (const Settings& s = context_.settings; s.revert_to.empty() && (s.vote || !s.release.empty())) {
-      pending.manifest = manifest_of(migrations_.directory(), stage_hints(looked->plan));
+      pending.manifest = manifest_of(migrations_.directory(), stage_hints(current->plan));
     }
     return pending;
   }
@@ -147,7 +156,9 @@ class NativeRunner : public Runner {
     fenced_ = true;
     for (const auto& step : elected.round.plan().steps())
       fenced_ = fenced_ && (step.atomic() || fencing->outside_transaction);
-    if (!fenced_) context_.reporter.warn("non-transactional steps will run without the fence: " + fencing->why_not);
+    if (!fenced_)
+      context_.reporter.warn("non-transactional steps will run without the fence: " + fencing->why_not +
+                             ". To fence them, set --database to the server's own address");
 
     migration::ClaimRequest request;
     request.token = elected.token;
@@ -181,7 +192,7 @@ class NativeRunner : public Runner {
     claimed.finding = finding_of(migration::compare(plan, request.round, complete.snapshot, complete.previous),
                                  request.round, complete.snapshot);
     // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
-    auto again = migrations_.plan(complete.snapshot);
+    auto again = migrations_.plan(complete.snapshot, CommandFlags{});  // an error goes to the daemon
     if (!again) return decline("could not recompute the plan: " + again.error().message);
     first_deployment_ = is_first_deployment(*again);
     const bool pending = first_deployment_ ? plan == again->plan : is_prefix_of(plan, again->plan);
@@ -233,12 +244,12 @@ class NativeRunner : public Runner {
   };
 
   // Notes which steps of the first plan have been applied since, by any party.
-  void count_done(ReadCause cause, const Looked& looked) {
-    if (cause == ReadCause::kFirst) first_steps_ = looked.plan.plan.steps;
+  void count_done(ReadCause cause, const CurrentPlan& current) {
+    if (cause == ReadCause::kFirst) first_steps_ = current.plan.plan.steps;
     done_.clear();
-    if (looked.plan.plan.steps == first_steps_) return;
+    if (current.plan.plan.steps == first_steps_) return;
     for (const Step& step : first_steps_) {
-      if (migration::is_done(looked.snapshot, step)) done_.insert(step.id);
+      if (migration::is_done(current.snapshot, step)) done_.insert(step.id);
     }
   }
 
@@ -283,7 +294,7 @@ class NativeRunner : public Runner {
 
   // The daemon elects again, and the next claim compares the whole plan with the history.
   RunEnd end_of(const migration::Changed& changed, const Stopping&) {
-    context_.reporter.warn(changed.detail);
+    context_.reporter.warn(changed.detail + "; comparing the plan with the history again");
     RunReported report;
     report.result.result = v1::ReportRequest::RESULT_CHANGED;
     report.result.message = changed.detail;
@@ -302,7 +313,8 @@ class NativeRunner : public Runner {
 
   RunEnd end_of(const migration::StepFailed& failure, const Stopping& at) {
     ended_by_itself(at.info);
-    RunReported report = failed(at, migrations_.in_its_words(failure.message));
+    RunReported report = failed(at, migrations_.in_tool_syntax(failure.unfinished ? failure.report : failure.message));
+    report.local_message = migrations_.in_tool_syntax(failure.message);
     if (failure.unfinished) {
       report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
       report.exit_code = kExitIndeterminate;
@@ -312,7 +324,8 @@ class NativeRunner : public Runner {
 
   RunEnd end_of(const migration::Cancelled& cancelled, const Stopping& at) {
     if (at.stop.timed_out()) {
-      return failed(at, "stopped after --apply-timeout " + duration_text(args_.apply_timeout) + ", rolled back");
+      return failed(at, "stopped after --apply-timeout " + duration_text(args_.apply_timeout) + ", rolled back",
+                    "; raise --apply-timeout and rerun this command");
     }
     const bool severed = session_->must_stop() == Session::MustStop::kSevered;
     RunLeft left;
@@ -324,15 +337,17 @@ class NativeRunner : public Runner {
           finding_of(migration::compare(at.plan, at.info.round, *snapshot, snapshot->claim), at.info.round, *snapshot);
     } else if (severed && !cancelled.nothing_left) {
       // A severed round has no next claim, and leaving would record it as failed.
-      return RunLost{"aborted during non-transactional step " + at.step() +
-                         ", and its state cannot be read: " + snapshot.error().message,
+      return RunLost{"aborted during non-transactional step " + at.step() + ", and its state cannot be read: " +
+                         snapshot.error().message + " (inspect the database, then see " +
+                         suggest(suggested::kStatus, command_flags(context_.settings)) + ")",
                      std::nullopt};
     }
     return left;
   }
 
   static RunEnd end_of(const migration::NotPending&, const Stopping& at) {
-    return failed(at, "step " + at.step() + " is no longer pending in this database, and was not run");
+    return failed(at, "step " + at.step() + " is no longer pending in this database, and was not run",
+                  "; rerun this command to recompute the plan");
   }
 
   RunEnd end_of(const migration::ConnectionUnstable& unstable, const Stopping& at) {
@@ -362,8 +377,10 @@ class NativeRunner : public Runner {
     return RunLost{unsettled_text(at.step(), why), std::nullopt};
   }
 
-  static RunReported failed(const Stopping& at, std::string message) {
+  // `hint` is only printed here: the daemon redacts a message that it does not know.
+  static RunReported failed(const Stopping& at, std::string message, const std::string& hint = {}) {
     RunReported report;
+    if (!hint.empty()) report.local_message = message + hint;
     report.result.result = v1::ReportRequest::RESULT_FAILED;
     report.result.message = std::move(message);
     report.result.failed_step = at.step();
@@ -382,14 +399,14 @@ class NativeRunner : public Runner {
     const bool was_blocked = std::exchange(blocked_, progress.kind == Kind::kBlocked);
     if (progress.kind == Kind::kStatement && progress.total <= 1 && !was_blocked) return;
     session_->progress(to_proto(step, index, progress));
-    if (progress.blocker) say_what_ends(progress.blocker->pid);
+    if (progress.blocker) explain_blocker(progress.blocker->pid);
   }
 
   // Prints the daemon's explanation, which the other pipelines also see, once per blocking session.
-  void say_what_ends(int holder) {
+  void explain_blocker(int holder) {
     const auto view = session_->view();
     if (view == nullptr || view->cause().lock().pid() != holder || holder == 0) return;
-    if (std::exchange(holder_told_, holder) != holder)
+    if (std::exchange(holder_reported_, holder) != holder)
       context_.reporter.say(cause_text(view->cause(), command_completer(context_.settings)));
   }
 
@@ -397,7 +414,7 @@ class NativeRunner : public Runner {
   const MigrateArgs& args_;
   Migrations migrations_;
   Session* session_ = nullptr;
-  int holder_told_ = 0;
+  int holder_reported_ = 0;
   bool blocked_ = false;  // the last progress was kBlocked
   bool named_ = false;    // the fence row already has the target's name
   std::string deferred_;  // see deferred_text()
@@ -413,14 +430,17 @@ class NativeRunner : public Runner {
   bool ran_prefix_ = false;        // the last run left steps pending
 };
 
-// The settings that complete the commands in the final message.
-Settings settings_for_advice(const Context& context, Client& client, const std::string& needed_first) {
+// A command that applies a deferred migration must match the round that is waiting for it, which only the daemon knows.
+void suggest_waiting_round(const Context& context, Client& client, NativeRunner& runner, Ended& ended) {
   constexpr Duration kAdviceWithin{2'000};
-  if (needed_first.empty()) return context.settings;
+  if (ended.outcome != "plan_failed" || runner.needed_first().empty()) return;
   v1::GetTargetRequest request;
   request.set_target(context.settings.target);
   const auto seen = client.get_target(request, Bound{BootClock::now() + kAdviceWithin, &context.stop});
-  return seen ? settings_to_apply(context.settings, seen->target(), needed_first) : context.settings;
+  if (!seen) return;
+  const CommandFlags flags = command_flags(settings_to_apply(context.settings, seen->target(), runner.needed_first()));
+  if (flags.round == command_flags(context.settings).round) return;
+  if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
 }
 
 }  // namespace
@@ -444,9 +464,9 @@ int run_command(const Context& context, const MigrateArgs& args) {
   if (!args.plan_only) end_on_signal(false);
   if (args.break_glass) return run_break_glass(context, args);
   if (args.plan_only) {
-    auto looked = opened->look();
-    if (!looked) return fail(context, plan_exit_code(looked.error()), looked.error().message);
-    return show_plan(context, opened->describe(), looked->plan);
+    auto current = opened->look();
+    if (!current) return fail(context, plan_exit_code(current.error()), current.error().message);
+    return show_plan(context, opened->describe(), current->plan);
   }
   // The client connects in the background while the database is read.
   int code = 0;
@@ -469,9 +489,10 @@ int run_command(const Context& context, const MigrateArgs& args) {
   Session session(client, std::move(options), first ? &context.stop : nullptr);
   runner.attach(session);
   Ended ended = drive(session, runner, context);
+  suggest_waiting_round(context, *client, runner, ended);
   runner.explain(ended);
   runner.await_replicas(ended);
-  return finish(ended, context.reporter, settings_for_advice(context, *client, runner.needed_first()));
+  return finish(ended, context.reporter, s);
 }
 
 }  // namespace syzygy::cli

@@ -76,7 +76,8 @@ Result<void> claim_and_read(const Context& context, migration::Target& target, c
                        "); end it, then run syzygy resolve again");
   }
   const auto* claimed = std::get_if<migration::Claimed>(&result);
-  if (claimed == nullptr) return failure(ErrorCode::kCancelled, "STOPPED", "stopped while claiming the fence");
+  if (claimed == nullptr)
+    return failure(ErrorCode::kCancelled, "STOPPED", "stopped while claiming the fence; rerun this command");
   finish.set_claimed(true);
   if (claimed->snapshot.outcome) {
     auto& found = *finish.mutable_found();
@@ -157,6 +158,10 @@ Result<void> record_interrupted(const Context& context, migration::Target& targe
   return {};
 }
 
+std::string resolve_as_failed(const Settings& settings) {
+  return suggest(suggested::kResolve, command_flags(settings), {"--attest-stopped", "--as", "failed"});
+}
+
 bool in_a_round(const v1::Target& target, const std::string& incarnation) {
   return std::ranges::any_of(target.rounds(), [&](const v1::Round& round) {
     return std::ranges::any_of(round.members(),
@@ -200,8 +205,10 @@ int run_command(const Context& context, const LeaveArgs& args) {
   if (!answer) return fail(context, answer.error());
   if (!in_a_round(answer->target(), args.incarnation)) {
     return fail(context, kExitUsage,
-                "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target +
-                    "; syzygy status --target " + context.settings.target + " --output json lists the incarnation IDs");
+                "no process " + shown(args.incarnation) + " is in a round of " + context.settings.target + "; " +
+                    suggest(suggested::kStatus, command_flags(context.settings),
+                            {"--target", context.settings.target, "--output", "json"}) +
+                    " lists the incarnation IDs");
   }
   show(context, answer->target());
   return kExitOk;
@@ -214,8 +221,8 @@ int run_command(const Context& context, const ResolveArgs& args) {
   if (s.database.empty() && !args.attest_database_gone && !args.attest_stopped) {
     return fail(context, kExitUsage,
                 "pass --database to read the round's outcome from it, or --attest-database-gone if it no longer "
-                "exists. For a command without a database, check how it ended, then run: syzygy resolve "
-                "--attest-stopped --as failed (or --as succeeded)");
+                "exists. For a command without a database, check how it ended, then run: " +
+                    resolve_as_failed(s) + " (or --as succeeded)");
   }
   int code = 0;
   const auto client = open_client(context, code);
@@ -227,7 +234,7 @@ int run_command(const Context& context, const ResolveArgs& args) {
   const v1::Round* round = indeterminate(seen->target(), args.round);
   if (round == nullptr)
     return fail(context, kExitUsage,
-                "no round of " + s.target + " is INDETERMINATE; see syzygy status --target " + s.target);
+                "no round of " + s.target + " is INDETERMINATE; see " + suggest(suggested::kStatus, command_flags(s)));
 
   const auto refused = [&](const Error& error) {
     return fail(context, error.reason.starts_with("DATABASE_") ? kExitDatabase : exit_code(error), error.message);
@@ -267,8 +274,10 @@ int run_command(const Context& context, const ResolveArgs& args) {
   if (!finish.has_found() && (args.verdict.empty() || !attested)) {
     return fail(context, kExitUsage,
                 "the round's outcome is not recorded in the database. Inspect the database and make sure that the lost "
-                "run's processes and sessions have stopped, then run: syzygy resolve --attest-stopped --as failed (or "
-                "--as succeeded, if the run completed)");
+                "run's processes and sessions have stopped, then run: " +
+                    resolve_as_failed(s) +
+                    " (or "
+                    "--as succeeded, if the run completed)");
   }
   if (target != nullptr && !finish.has_found()) {
     // Before the daemon unblocks the target, so that the next applier already sees the decision.

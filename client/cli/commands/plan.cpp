@@ -70,7 +70,7 @@ Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const Plan
 
 std::string why_everything(const Settings& settings, const MigrationPlan& plan) {
   if (!settings.pre_deploy || plan.plan.stage != PlanStage::kAll || plan.steps.empty()) return "";
-  return "--pre-deploy applies both stages: " + plan.beginning + ", so no old code is running";
+  return "--pre-deploy applies both stages: " + plan.first_deployment_reason + ", so no old code is running";
 }
 
 std::string deferred_text(const MigrationPlan& plan) {
@@ -137,15 +137,16 @@ int run_command(const Context& context, const PlanArgs& args) {
   }
   if (!settings.database.empty() && !args.since.empty()) {
     return fail(context, kExitUsage,
-                "--since and --database are mutually exclusive: both determine which migrations count as applied");
+                "--since and --database are mutually exclusive: both determine which migrations count as applied; pass "
+                "only one");
   }
   if (!settings.database.empty()) {
     auto opened = Migrations::open({settings, context.reporter, context.stop, context.quit});
     if (!opened) return refuse(context, opened.error());
-    auto looked = opened->look();
-    if (!looked) return refuse(context, looked.error());
-    const int code = show_plan(context, opened->describe(), looked->plan);
-    if (settings.target.empty() && settings.output == "text" && !looked->plan.steps.empty()) {
+    auto current = opened->look();
+    if (!current) return refuse(context, current.error());
+    const int code = show_plan(context, opened->describe(), current->plan);
+    if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
       context.reporter.say("the plan hash needs --target, the name that the clusters share");
     }
     return code;

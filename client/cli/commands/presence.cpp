@@ -125,7 +125,7 @@ int change_gate(const Context& context, const PresenceArgs& args) {
 int declare_compatible(const Context& context, const PresenceArgs& args) {
   if (args.always && args.end)
     return fail(context, kExitUsage, "--always and --end are mutually exclusive; pass only one");
-  if (const auto valid = check_name("release", args.who); !valid) return fail(context, valid.error());
+  if (const auto valid = check_name("release", args.who); !valid) return fail_locally(context, valid.error());
   v1::SetGateRequest request;
   request.set_compatible(args.who);
   request.set_compatible_always(args.always);

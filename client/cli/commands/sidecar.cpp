@@ -62,7 +62,8 @@ class Sidecar {
   int prepare() {
     if (!args_.instance_file.empty()) {
       earlier_ = read_instances(args_.instance_file);
-      if (const auto kept = write_instances(args_.instance_file, earlier_); !kept) return fail(context_, kept.error());
+      if (const auto kept = write_instances(args_.instance_file, earlier_); !kept)
+        return fail_locally(context_, kept.error());
     }
     if (!args_.probe_file.empty()) {
       // Remove a stale file from an earlier start.
@@ -75,7 +76,7 @@ class Sidecar {
       }
     }
     if (args_.probe_port != 0) {
-      if (const auto taken = port_.take(args_.probe_port); !taken) return fail(context_, taken.error());
+      if (const auto taken = port_.take(args_.probe_port); !taken) return fail_locally(context_, taken.error());
     }
     return kExitOk;
   }
@@ -201,7 +202,8 @@ class Sidecar {
     const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (file < 0) {
       context_.reporter.warn("--probe-file " + legible(args_.probe_file) +
-                             " cannot be created: " + std::strerror(errno));
+                             " cannot be created: " + std::strerror(errno) +
+                             "; the probe fails until you make its directory writable and restart the sidecar");
     } else {
       ::close(file);
     }
@@ -211,8 +213,8 @@ class Sidecar {
     v1::AttendRequest last = request();
     last.set_ended(true);
     Client* const daemon = client();
-    const bool told = daemon != nullptr && daemon->attend(last, Bound{plus(BootClock::now(), within), nullptr});
-    if (told) {
+    const bool delivered = daemon != nullptr && daemon->attend(last, Bound{plus(BootClock::now(), within), nullptr});
+    if (delivered) {
       if (!earlier_.empty()) earlier_.pop_back();
     } else {
       if (reported_) {
@@ -271,9 +273,9 @@ int run_command(const Context& context, const SidecarArgs& args) {
   if (!args.process.empty() && !args.pid_file.empty())
     return fail(context, kExitUsage, "--process and --pid-file are mutually exclusive; pass only one");
   for (const auto& [what, name] : {std::pair("target", s.target), {"party", s.party}, {"release", s.release}}) {
-    if (const auto good = check_name(what, name); !good) return fail(context, good.error());
+    if (const auto good = check_name(what, name); !good) return fail_locally(context, good.error());
   }
-  if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return fail(context, endpoints.error());
+  if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return fail_locally(context, endpoints.error());
   return Sidecar(context, args).run();
 }
 

@@ -81,7 +81,7 @@ bool is_instance(const std::string& line) {
   });
 }
 
-std::string words_of(int error) { return std::strerror(error); }  // NOLINT(concurrency-mt-unsafe): one thread
+std::string errno_text(int error) { return std::strerror(error); }  // NOLINT(concurrency-mt-unsafe): one thread
 
 }  // namespace
 
@@ -122,16 +122,17 @@ std::vector<std::string> read_instances(const std::string& file) {
 Result<void> write_instances(const std::string& file, const std::vector<std::string>& instances) {
   const auto refuse = [&](const std::string& why) {
     return failure(ErrorCode::kInvalidArgument, "INSTANCE_FILE",
-                   "--instance-file " + legible(file) + " cannot be written: " + why);
+                   "--instance-file " + legible(file) + " cannot be written: " + why +
+                       "; check that its directory exists and is writable");
   };
   if (instances.empty()) {
-    return ::unlink(file.c_str()) == 0 || errno == ENOENT ? Result<void>{} : refuse(words_of(errno));
+    return ::unlink(file.c_str()) == 0 || errno == ENOENT ? Result<void>{} : refuse(errno_text(errno));
   }
   const std::string fresh = file + ".new";
   std::ofstream out(fresh, std::ios::trunc);
   for (std::size_t i = 0; i < std::min(instances.size(), kInstancesMax); ++i) out << instances[i] << "\n";
   out.close();
-  if (!out || ::rename(fresh.c_str(), file.c_str()) != 0) return refuse(words_of(errno));
+  if (!out || ::rename(fresh.c_str(), file.c_str()) != 0) return refuse(errno_text(errno));
   return {};
 }
 
@@ -146,8 +147,9 @@ ProbePort::~ProbePort() {
 
 Result<void> ProbePort::take(std::uint16_t port) {
   const auto refuse = [&] {
-    return failure(ErrorCode::kInvalidArgument, "PROBE_PORT",
-                   "--probe-port " + std::to_string(port) + " cannot be used: " + words_of(errno));
+    return failure(
+        ErrorCode::kInvalidArgument, "PROBE_PORT",
+        "--probe-port " + std::to_string(port) + " cannot be used: " + errno_text(errno) + "; pass another port");
   };
   const int yes = 1;
   const int no = 0;

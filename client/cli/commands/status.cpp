@@ -134,7 +134,9 @@ int watch_all(const Context& context, Client& client) {
   // Lists the current state once the watch is established, so that no change is missed, and after each reconnect.
   const auto show_present = [&] {
     const auto targets = known_targets(context, client, false);
-    if (!targets) return context.reporter.warn("could not list the targets: " + targets.error().message);
+    if (!targets)
+      return context.reporter.warn("could not list the targets: " + targets.error().message +
+                                   " (still watching for changes)");
     for (const v1::TargetSummary& target : *targets) show(target);
     if (shown.empty()) context.reporter.say("no target is known to the daemon yet");
     (void)std::fflush(stdout);

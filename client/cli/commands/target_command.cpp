@@ -79,14 +79,14 @@ int rebind(const Context& context) {
   v1::SetTargetRequest request;
   *request.mutable_rebind() = binding_of(*identity, s.application);
   if (const int code = send(context, std::move(request)); code != kExitOk) return code;
-  const auto stood = (*target)->rebind(actor_of(s), s.reason);
-  if (!stood) {
+  const auto old_name = (*target)->rebind(actor_of(s), s.reason);
+  if (!old_name) {
     return fail(context, kExitDatabase,
                 "the daemon has bound " + s.target + " to this database, but its fence row still has the old name: " +
-                    stood.error().message + " Run the same command again.");
+                    old_name.error().message + " Run the same command again.");
   }
-  if (!stood->empty() && *stood != s.target) {
-    context.reporter.say("renamed the target in " + (*target)->describe() + " from " + *stood + " to " + s.target);
+  if (!old_name->empty() && *old_name != s.target) {
+    context.reporter.say("renamed the target in " + (*target)->describe() + " from " + *old_name + " to " + s.target);
   }
   return kExitOk;
 }

@@ -15,6 +15,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/history_reader.h"
 #include "client/cli/commands/image_check.h"
+#include "client/cli/output/daemon_text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
@@ -112,7 +113,7 @@ class StepsWait {
     const BootTime now = BootClock::now();
     Duration wait{0};
     if (seen_) {
-      wait = std::min(jittered(cause_.text() == cause_told_ ? kAskMax : 2 * kQuiet), until_ - now);
+      wait = std::min(jittered(cause_.text() == cause_printed_ ? kAskMax : 2 * kQuiet), until_ - now);
       if (reader_ != nullptr) wait = std::min(wait, std::max(look_at_ - now, Duration{1}));
       request.set_after_revision(seen_->revision());
       request.set_epoch(seen_->epoch());
@@ -126,7 +127,7 @@ class StepsWait {
     if (!answer) return refused(answer.error());
     if (std::exchange(unreachable_, false)) context_.reporter.say("connected to the daemon");
     answered_ = true;
-    nobody_came_ = false;
+    no_run_seen_ = false;
     const bool moved = !seen_ || seen_->revision() != answer->target().revision();
     seen_ = answer->target();
     if (const auto over = judge(client)) return over;
@@ -141,7 +142,7 @@ class StepsWait {
   std::optional<int> refused(const Error& error) {
     if (error.reason == "TARGET_UNKNOWN") {
       answered_ = true;
-      nobody_came_ = waited_ = true;
+      no_run_seen_ = waited_ = true;
       context_.reporter.now("waiting for the first syzygy migrate of " + context_.settings.target +
                             ": the daemon does not know that target yet");
       rest(apart_.pause(chance_of_wait()));
@@ -209,7 +210,8 @@ class StepsWait {
       return std::nullopt;
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
-    if (failed && args_.on_failure == "fail") return fail(context_, kExitFailed, outcome_text(*round));
+    if (failed && args_.on_failure == "fail")
+      return fail(context_, kExitFailed, complete_daemon_text(context_.settings, outcome_text(*round)));
     context_.reporter.now("waiting for " + steps_text(lack_.steps) + ": " + round_line(*seen_, *round) +
                           (failed ? "; waiting for the next attempt" : ""));
     if (round->cause().text() != cause_.text() || round->state() != cause_.state()) {
@@ -221,10 +223,11 @@ class StepsWait {
 
   // Prints the cause once the round has made no progress for a while.
   void say_cause() {
-    const bool stands = cause_.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause_.attention() == v1::ATTENTION_WAITS;
-    if (!stands || cause_.text().empty() || cause_.text() == cause_told_) return;
+    const bool is_stalled =
+        cause_.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause_.attention() == v1::ATTENTION_WAITS;
+    if (!is_stalled || cause_.text().empty() || cause_.text() == cause_printed_) return;
     if (BootClock::now() - cause_since_ < kQuiet) return;
-    cause_told_ = cause_.text();
+    cause_printed_ = cause_.text();
     context_.reporter.say(cause_text(cause_, command_completer(context_.settings)));
   }
 
@@ -255,7 +258,7 @@ class StepsWait {
                        : round->state() == v1::ROUND_STATE_INDETERMINATE
                            ? static_cast<int>(kExitIndeterminate)
                            : exit_code(waits_for(&*seen_, RoundId{round->id()}));
-      return fail(context_, code, text + ": " + round_line(*seen_, *round));
+      return fail(context_, code, text + ": " + complete_daemon_text(context_.settings, round_line(*seen_, *round)));
     }
     if (seen_ && lack_.steps.empty()) {
       return fail(context_, kExitNoQuorum,
@@ -263,7 +266,7 @@ class StepsWait {
                       ": the daemon does not know which migrations are applied, because no run has reported them or it "
                       "is older than this client. Pass --database to check the database directly");
     }
-    if (nobody_came_ || lack_.steps.empty())
+    if (no_run_seen_ || lack_.steps.empty())
       return fail(context_, kExitNoQuorum,
                   text + ": no syzygy migrate has run for " + context_.settings.target +
                       ". Check --target, or run this release's syzygy migrate");
@@ -295,14 +298,14 @@ class StepsWait {
   Backoff apart_{kApartMin, kApartMax};
   bool answered_ = false;
   bool unreachable_ = false;
-  bool nobody_came_ = false;
+  bool no_run_seen_ = false;
   bool waited_ = false;
   bool blind_ = false;  // the last database check failed
   bool looked_back_ = false;
   std::string oldest_;  // the time of the oldest event read; empty if no event is missing
   v1::Cause cause_;
   BootTime cause_since_{};
-  std::string cause_told_;
+  std::string cause_printed_;
 };
 
 Result<std::string> text_of(const std::string& file) {
@@ -340,14 +343,14 @@ int run_command(const Context& context, const WaitArgs& args) {
   }
   if (!args.steps_file.empty()) {
     const auto text = text_of(args.steps_file);
-    if (!text) return fail(context, text.error());
+    if (!text) return fail_locally(context, text.error());
     if (text->find_first_not_of(" \t\r\n") == std::string::npos) {
       return fail(
           context, kExitUsage,
           "--steps-file is empty, so the command that writes it has probably failed. Check that command's errors.");
     }
     auto steps = steps_in(*text);
-    if (!steps) return fail(context, steps.error());
+    if (!steps) return fail_locally(context, steps.error());
     if (steps->empty()) {
       context.reporter.say("nothing to wait for: no migration is pending");
       return kExitOk;

@@ -174,8 +174,8 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     return Ends{2, "syzygy: " + shown(wrong) + "\n"};
   if (const std::string wrong = read_tables(file.table, s); !wrong.empty())
     return Ends{2, "syzygy: " + shown(wrong) + "\n"};
-  const auto told = [&](const std::string& key) { return configured(file.table, s.command, key); };
-  if (const std::string wrong = commands.flags.at(chosen).fill(environment, told); !wrong.empty()) {
+  const auto from_file = [&](const std::string& key) { return configured(file.table, s.command, key); };
+  if (const std::string wrong = commands.flags.at(chosen).fill(environment, from_file); !wrong.empty()) {
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
   }
   if (const std::string& after = s.stages.after;

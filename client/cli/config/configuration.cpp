@@ -182,8 +182,9 @@ Configuration read_configuration(const std::string& path, bool must_exist) {
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.empty() && (std::filesystem::is_directory(path, ignored) || !in.is_open())) {
-    file.wrong = "the configuration file " + path +
-                 " cannot be read: " + (in.is_open() ? "it is a directory" : "permission denied");
+    file.wrong = "the configuration file " + path + " cannot be read: " +
+                 (in.is_open() ? "it is a directory; pass a file with --config"
+                               : "permission denied; make it readable for this user");
     return file;
   }
   if (text.size() > kBytesMax) {
@@ -199,10 +200,10 @@ Configuration read_configuration(const std::string& path, bool must_exist) {
   } catch (const toml::parse_error& error) {
     std::ostringstream where;
     where << path << ":" << error.source().begin.line << ":" << error.source().begin.column << ": "
-          << error.description();
+          << error.description() << "; fix the TOML syntax there";
     file.wrong = where.str();
   } catch (const std::exception& error) {
-    file.wrong = path + " cannot be read: " + error.what();
+    file.wrong = path + " cannot be read: " + error.what() + "; check that it is a valid TOML file";
   }
   return file;
 }

@@ -97,13 +97,13 @@ std::string Flags::fill(const std::function<const char*(const std::string&)>& en
                "the value";
       }
       values.emplace_back(value);
-    } else if (auto told = configured(key)) {
+    } else if (auto from_file = configured(key)) {
       source = "the key " + key + " in syzygy.toml";
       if (commands_.contains(flag)) {
         return source + " is not allowed, because a change to the repository could then run any command. Use " + flag +
                " or " + variable_of(key);
       }
-      values = std::move(*told);
+      values = std::move(*from_file);
       if (values.empty()) return source + " must be a string, an integer, a boolean or a list of strings";
     } else {
       continue;

@@ -87,12 +87,12 @@ class Git {
     const Output inside = (*this)({"rev-parse", "--is-inside-work-tree"});
     if (inside.code == 127) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_MISSING",
-                     flag_ + " requires git, which was not found on PATH");
+                     flag_ + " requires git, which was not found on PATH; install git");
     }
     if (inside.code != 0) {
-      return failure(
-          ErrorCode::kFailedPrecondition, "GIT_FAILED",
-          flag_ + " requires a git work tree, but " + directory_ + " is not in one (or git refuses to read it)");
+      return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
+                     flag_ + " requires a git work tree, but " + directory_ +
+                         " is not in one (or git refuses to read it); run git status there to see why");
     }
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {

@@ -17,6 +17,7 @@
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/output.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rules/linter.h"
@@ -135,7 +136,8 @@ Result<std::set<std::string>> applied_in(const Context& context) {
   if (!target) return std::unexpected(target.error());
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  if (const auto refusal = migration::refuses_unadopted(*snapshot)) return std::unexpected(*refusal);
+  if (const auto refusal = migration::refuses_unadopted(*snapshot, {}, command_flags(context.settings)))
+    return std::unexpected(*refusal);
   std::set<std::string> ids;
   for (const AppliedStep& step : migration::applied_steps(*snapshot)) ids.insert(step.id.value);
   return ids;
@@ -171,10 +173,10 @@ int run_command(const Context& context, const LintArgs& args) {
   if (!chosen) return refuse(context, chosen.error().message);
   options.severities = std::move(*chosen);
 
-  const auto looked =
+  const auto current =
       std::make_shared<Result<LintedDirectory>>(read_what_can_be_read(directory, source_options(settings)));
-  cli::keep(looked);  // like the report below: freeing them would take 5% of the run time
-  const Result<LintedDirectory>& listing = *looked;
+  cli::keep(current);  // like the report below: freeing them would take 5% of the run time
+  const Result<LintedDirectory>& listing = *current;
   if (!listing) return refuse(context, listing.error().message);
   const std::vector<Migration>& migrations = listing->migrations;
 

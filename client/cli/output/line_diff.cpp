@@ -80,19 +80,19 @@ std::string unified_diff(const std::string& path, std::string_view before, std::
     end = std::min(list.size(), end + kAround + 1);
     old_line += begin - at;
     new_line += begin - at;
-    std::size_t olds = 0;
-    std::size_t news = 0;
+    std::size_t old_count = 0;
+    std::size_t new_count = 0;
     std::string body;
     for (std::size_t k = begin; k < end; ++k) {
-      olds += list[k].kind != '+' ? 1 : 0;
-      news += list[k].kind != '-' ? 1 : 0;
+      old_count += list[k].kind != '+' ? 1 : 0;
+      new_count += list[k].kind != '-' ? 1 : 0;
       body += list[k].kind + std::string(list[k].line);
       if (!body.ends_with('\n')) body += "\n\\ No newline at end of file\n";
     }
-    text += fmt::format("@@ -{},{} +{},{} @@\n{}", olds == 0 ? old_line - 1 : old_line, olds,
-                        news == 0 ? new_line - 1 : new_line, news, body);
-    old_line += olds;
-    new_line += news;
+    text += fmt::format("@@ -{},{} +{},{} @@\n{}", old_count == 0 ? old_line - 1 : old_line, old_count,
+                        new_count == 0 ? new_line - 1 : new_line, new_count, body);
+    old_line += old_count;
+    new_line += new_count;
     at = end;
   }
   return text;

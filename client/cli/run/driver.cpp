@@ -10,12 +10,13 @@
 #include <stop_token>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/kill_point.h"
 #include "base/name.h"
-#include "base/shell.h"
 #include "base/version.h"
 #include "client/cli/commands/vote.h"
+#include "client/cli/output/daemon_text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
@@ -29,13 +30,13 @@ constexpr std::chrono::seconds kTick{1};
 constexpr std::chrono::seconds kStalledAfter{10};
 constexpr std::chrono::minutes kReportBound{10};  // how long a report is retried while the daemon is down
 constexpr std::chrono::seconds kReportQuiet{3};   // a shorter outage is not mentioned
-constexpr std::chrono::seconds kReportSpeaks{60};
+constexpr std::chrono::seconds kReportWarnEvery{60};
 
 // Delivers a report. The call blocks and CI systems kill silent jobs, so a second thread prints warnings meanwhile. The
 // calling thread does not use the reporter during that time.
 Result<v1::ReportResponse> deliver(Session& session, const RunResult& result, ProgressReporter& reporter) {
-  const std::jthread speaks([&reporter](const std::stop_token& told) {
-    for (Duration quiet = kReportQuiet; migration::pause(quiet, told); quiet = kReportSpeaks) {
+  const std::jthread warner([&reporter](const std::stop_token& done) {
+    for (Duration quiet = kReportQuiet; migration::pause(quiet, done); quiet = kReportWarnEvery) {
       reporter.warn("the run has ended, but the daemon is not responding; retrying the report for up to " +
                     duration_text(kReportBound));
     }
@@ -69,6 +70,10 @@ Ended of_error(const Error& error, const char* outcome) {
   ended.outcome = outcome;
   ended.message = error.message;
   return ended;
+}
+
+const std::string& own_message(const RunReported& run) {
+  return run.local_message.empty() ? run.result.message : run.local_message;
 }
 
 v1::Cause without_deadline(v1::Cause cause) {
@@ -181,15 +186,19 @@ struct RoundLoop {
   }
   void on(const happening::ContactRegained&) const { reporter.say("connected to the daemon"); }
   void on(const happening::LeaseOver&) const {
-    reporter.warn("the lease has expired; no further work will start under this fencing token");
+    reporter.warn(
+        "the lease has expired; no further work will start under this fencing token. Waiting for the round's outcome");
   }
-  void on(const happening::TokenLost&) const { reporter.warn("another process was elected to replace this one"); }
+  void on(const happening::TokenLost&) const {
+    reporter.warn("another process was elected to replace this one; waiting for its outcome");
+  }
   void on(const happening::Severed& severed) const {
-    reporter.warn("the round was aborted: " + legible(severed.reason));
+    reporter.warn("the round was aborted: " + legible(severed.reason) + "; any running step is being stopped");
   }
   void on(const happening::StopWanted&) const { reporter.say("stopping"); }
   void on(const happening::RereadFailed& failed) const {
-    reporter.warn("could not refresh the list of pending migrations: " + failed.why.message);
+    reporter.warn("could not refresh the list of pending migrations: " + failed.why.message +
+                  " (keeping the current plan, and retrying)");
   }
 
   void on(const happening::Elected& elected) {
@@ -198,7 +207,8 @@ struct RoundLoop {
     const Claimed claimed = runner.claim(elected);
     SYZYGY_KILL_POINT("applier.after_claim");
     if (claimed.claim == v1::ConfirmRequest::CLAIM_DECLINED && stop.signal() == 0) {
-      reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason);
+      reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason +
+                    " (another party may be elected; if none can apply, fix this and rerun the command)");
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
     if (!answer && answer.error().reason == "STOPPED") {
@@ -209,7 +219,8 @@ struct RoundLoop {
       return;
     }
     if (!answer) {
-      reporter.warn("could not confirm the claim: " + answer.error().message);
+      reporter.warn("could not confirm the claim: " + answer.error().message +
+                    " (nothing was applied under it; waiting for the next election)");
       return;
     }
     if (const auto error = runner.barred()) return leave_because(*error);
@@ -223,9 +234,9 @@ struct RoundLoop {
   void ran(const RunReported& how, const happening::Elected& elected) {
     reported = how;
     reported_under = elected.token;
-    const auto told = deliver(session, how.result, reporter);
+    const auto delivered = deliver(session, how.result, reporter);
     SYZYGY_KILL_POINT("applier.after_report");
-    if (told) return;
+    if (delivered) return;
     // The daemon may never receive this report, but an outcome committed in the database is still valid.
     Ended undelivered;
     undelivered.round_id = elected.round.id();
@@ -235,11 +246,14 @@ struct RoundLoop {
       undelivered.exit_code = kExitOk;
       undelivered.outcome = "applied";
       undelivered.message =
-          "applied and recorded in the database; could not report that to the daemon: " + told.error().message;
+          "applied and recorded in the database; could not report that to the daemon: " + delivered.error().message +
+          " (the next run reports it)";
     } else {
       undelivered.exit_code = kExitIndeterminate;
       undelivered.outcome = "indeterminate";
-      undelivered.message = how.result.message + "; could not report that to the daemon: " + told.error().message;
+      undelivered.message =
+          own_message(how) + "; could not report that to the daemon: " + delivered.error().message +
+          " (once it responds, check the round with: " + suggest(suggested::kStatus, command_flags(settings)) + ")";
     }
     ended = undelivered;
   }
@@ -259,18 +273,20 @@ struct RoundLoop {
   }
 
   // The daemon keeps only a redacted copy of an error, so the applier shows its own.
-  [[nodiscard]] v1::Round with_own_error(v1::Round round) const {
+  [[nodiscard]] std::string outcome_with_own_error(v1::Round round) const {
     const bool failed = reported && (reported->result.result == v1::ReportRequest::RESULT_FAILED ||
                                      reported->result.result == v1::ReportRequest::RESULT_INDETERMINATE);
-    if (!failed || !round.has_outcome()) return round;
-    const std::string& own = reported->result.message;
+    if (!failed || !round.has_outcome()) return complete_daemon_text(settings, outcome_text(round));
+    const std::string& own = own_message(*reported);
     const std::string& stored = round.outcome().message();
     if (round.outcome().token() == reported_under.value && round.sever_reason().empty()) {
       round.mutable_outcome()->set_message(own);
-    } else if (!stored.contains(own)) {
-      round.mutable_outcome()->set_message(stored + "\nThis process's run ended with: " + own);
+    } else {
+      std::string message = complete_daemon_text(settings, stored);
+      if (!stored.contains(reported->result.message)) message += "\nThis process's run ended with: " + own;
+      round.mutable_outcome()->set_message(message);
     }
-    return round;
+    return outcome_text(round);
   }
 
   void on(const happening::Finished& finished) {
@@ -287,16 +303,17 @@ struct RoundLoop {
       out.steps_done = finished.round->state() == v1::ROUND_STATE_SUCCEEDED
                            ? static_cast<std::size_t>(finished.round->plan().steps_size())
                            : std::size_t{finished.round->outcome().steps_done()};
-      out.message = outcome_text(with_own_error(*finished.round));
+      out.message = outcome_with_own_error(*finished.round);
       if (finished.ending == happening::Ending::kIndeterminate) {
         const v1::Cause& known = finished.round->cause();
         if (!known.next().empty()) {
           out.cause = cause_text(known, command_completer(settings));
         } else {
-          out.message += "; next: syzygy resolve --target " + for_shell(settings.target);
-          if (settings.database.empty()) {
-            out.message += " --attest-stopped --as failed (or --as succeeded, if the command completed)";
-          }
+          const bool attest = settings.database.empty();
+          std::vector<std::string> arguments = {"--target", settings.target};
+          if (attest) arguments.insert(arguments.end(), {"--attest-stopped", "--as", "failed"});
+          out.message += "; next: " + suggest(suggested::kResolve, command_flags(settings), arguments);
+          if (attest) out.message += " (or --as succeeded, if the command completed)";
         }
       }
     }
@@ -341,7 +358,8 @@ struct RoundLoop {
       return;
     }
     ended->exit_code = kExitSevered;
-    ended->message = "an operator removed this process from its round; syzygy history --target " + settings.target +
+    ended->message = "an operator removed this process from its round; " +
+                     suggest(suggested::kHistoryOfRounds, command_flags(settings)) +
                      " shows who and why. Rerun this command to rejoin";
   }
   void on(const happening::Unreachable& unreachable) { ended = of_error(unreachable.error, "unreachable"); }
@@ -363,7 +381,7 @@ struct RoundLoop {
     out.message = "timed out after " + duration_text(settings.timeout);
     if (reached.view != nullptr) {
       const v1::Round* round = find_round(*reached.view, reached.round);
-      if (round != nullptr) out.message += ": " + round_line(*reached.view, *round);
+      if (round != nullptr) out.message += ": " + complete_daemon_text(settings, round_line(*reached.view, *round));
       if (out.exit_code == kExitGate && round != nullptr) {
         out.cause = cause_text(without_deadline(round->cause()), command_completer(settings));
       }
@@ -376,17 +394,17 @@ struct RoundLoop {
       out.message += " (--timeout) before this process could join; the state of the other parties is unknown";
     }
     if (reached.waits_for == WaitsFor::kOperator) {
-      out.message +=
-          ": an INDETERMINATE round blocks this target. Inspect the database (see syzygy status), then run: syzygy "
-          "resolve";
+      out.message += ": an INDETERMINATE round blocks this target. Inspect the database (see " +
+                     suggest(suggested::kStatus, command_flags(settings)) +
+                     "), then run: " + suggest(suggested::kResolve, command_flags(settings));
     }
     if (settings.vote && (out.exit_code == kExitGate || out.exit_code == kExitNoQuorum)) {
       out.message += "\nThe vote is kept. The next run for this target applies the plan once nothing blocks it.";
     }
     if (reached.contact) {
       const bool away = reached.contact->code == ErrorCode::kUnavailable;
-      out.message +=
-          (away ? "; the daemon is unreachable: " : "; the daemon refused the join: ") + reached.contact->message;
+      out.message += (away ? "; the daemon is unreachable: " : "; the daemon refused the join: ") +
+                     complete_daemon_text(settings, reached.contact->message);
     }
     ended = out;
   }
@@ -448,8 +466,7 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
 }
 
 int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings) {
-  const std::string message =
-      complete_commands(settings, ended.message) + (ended.cause.empty() ? "" : "\n" + ended.cause);
+  const std::string message = ended.message + (ended.cause.empty() ? "" : "\n" + ended.cause);
   reporter.say(message);
   if (settings.result_file.empty()) return ended.exit_code;
   boost::json::object result{

@@ -21,6 +21,7 @@ struct RunReported {
   RunResult result;
   std::optional<int> exit_code;
   bool outcome_committed = false;  // the outcome is committed in the database, so it holds even if the report is lost
+  std::string local_message = {};  // printed here in place of result.message, if set; it may name this process's flags
 };
 // The run was stopped and its database session has ended, so another party can resume.
 struct RunLeft {

@@ -30,6 +30,7 @@ migration::TargetOptions target_options(const Context& context, Reach reach) {
   options.application = settings.application;
   options.target = settings.target;
   options.rebind_command = rebind_command(settings, "renamed, or a copy");
+  options.command_flags = command_flags(settings);
   options.lock_timeout = settings.lock_timeout;
   options.lock_patience = settings.lock_patience;
   options.yield_after = settings.yield_after;
@@ -73,6 +74,7 @@ PlanRequest plan_request(const Settings& settings) {
   if (!settings.revert_to.empty()) request.revert_to = StepId{settings.revert_to};
   request.allow_out_of_order = settings.allow_out_of_order;
   request.stages = settings.stages;
+  request.command_flags = command_flags(settings);
   return request;
 }
 
@@ -167,23 +169,24 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   return migrations;
 }
 
-Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot) const {
+Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, const CommandFlags& flags) const {
   PlanRequest request = request_;
-  request.beginning = snapshot.beginning;
+  request.command_flags = flags;
+  request.first_deployment = snapshot.first_deployment;
   auto plan = make_plan(directory_, migration::applied_steps(snapshot), request);
-  if (!plan) plan.error().message = in_its_words(plan.error().message);
+  if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
 }
 
-std::string Migrations::in_its_words(const std::string& message) const { return in_words_of(format_, message); }
+std::string Migrations::in_tool_syntax(const std::string& message) const { return in_words_of(format_, message); }
 
-Result<Looked> Migrations::look() {
+Result<CurrentPlan> Migrations::look() {
   auto snapshot = target_->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
-  return looked_at(std::move(*snapshot));
+  return plan_for(std::move(*snapshot));
 }
 
-Result<Looked> Migrations::look_before_applying() {
+Result<CurrentPlan> Migrations::look_before_applying() {
   auto snapshot = target_->snapshot();
   // Reading comes first because each call costs round trips, and most runs find the tables in place.
   if (snapshot && (!snapshot->prepared || snapshot->id.empty())) {
@@ -191,10 +194,11 @@ Result<Looked> Migrations::look_before_applying() {
     snapshot = target_->snapshot();
   }
   if (!snapshot) return std::unexpected(snapshot.error());
-  auto looked = looked_at(std::move(*snapshot));
-  if (!looked) return looked;
-  if (auto ordered = check_stage_order(looked->plan); !ordered) return std::unexpected(ordered.error());
-  return looked;
+  auto current = plan_for(std::move(*snapshot));
+  if (!current) return current;
+  if (auto ordered = check_stage_order(current->plan, options_.command_flags); !ordered)
+    return std::unexpected(ordered.error());
+  return current;
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {
@@ -202,15 +206,16 @@ Result<void> Migrations::await_replicas(const Context& context) {
                                  context.quit);
 }
 
-Result<Looked> Migrations::looked_at(migration::Snapshot snapshot) const {
+Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) const {
   if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }
   if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
-  if (auto refusal = migration::refuses_unadopted(snapshot, known())) return std::unexpected(*refusal);
-  auto made = plan(snapshot);
+  if (auto refusal = migration::refuses_unadopted(snapshot, known(), options_.command_flags))
+    return std::unexpected(*refusal);
+  auto made = plan(snapshot, options_.command_flags);
   if (!made) return std::unexpected(made.error());
-  return Looked{std::move(snapshot), std::move(*made)};
+  return CurrentPlan{std::move(snapshot), std::move(*made)};
 }
 
 }  // namespace syzygy::cli

@@ -20,7 +20,7 @@ namespace syzygy::cli {
 // inspects the database reports that at once.
 enum class Reach : std::uint8_t { kOnce, kPatiently };
 
-struct Looked {
+struct CurrentPlan {
   migration::Snapshot snapshot;
   MigrationPlan plan;
 };
@@ -32,26 +32,27 @@ class Migrations {
 
   // Reads the history and computes the plan. Fails, with a suggested command, if another tool's history has not been
   // adopted or the fence row belongs to another target.
-  Result<Looked> look();
+  Result<CurrentPlan> look();
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
-  Result<Looked> look_before_applying();
+  Result<CurrentPlan> look_before_applying();
   [[nodiscard]] std::optional<Error> refuses_other_schema(const migration::Snapshot& snapshot) const {
     return migration::refuses_other_schema(target_->describe(), options_, snapshot);
   }
   // Waits until each --replica has replayed what the primary has now.
   Result<void> await_replicas(const Context& context);
-  [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot) const;
+  // `flags` complete the commands that an error suggests.
+  [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot, const CommandFlags& flags) const;
 
   [[nodiscard]] migration::Target& target() { return *target_; }
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<migration::KnownStep> known() const { return migration::known_steps(directory_); }
   [[nodiscard]] const std::vector<Migration>& directory() const { return directory_; }
   // Rewrites a message's advice in the terms of the tool that owns the directory.
-  [[nodiscard]] std::string in_its_words(const std::string& message) const;
+  [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
 
  private:
-  [[nodiscard]] Result<Looked> looked_at(migration::Snapshot snapshot) const;
+  [[nodiscard]] Result<CurrentPlan> plan_for(migration::Snapshot snapshot) const;
 
   std::unique_ptr<migration::Target> target_;
   std::vector<Migration> directory_;

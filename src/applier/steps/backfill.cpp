@@ -68,9 +68,9 @@ ApplyResult GuardedTarget::apply_backfill(const Context& context, std::size_t in
     if (!before) return std::unexpected(before.error());
     const bool same_way = *before && (*before)->direction == step.step.direction;
     page = same_way ? first_page_left(**before, backfill, layout) : 0;
-    RunInfo nobody = run;
-    nobody.round = RoundId{};
-    auto done = ledger_.write_begun(nobody, step.step);
+    RunInfo without_round = run;
+    without_round.round = RoundId{};
+    auto done = ledger_.write_begun(without_round, step.step);
     if (done) done = ledger_.write_begun_ended(step.step.id, kResumes);
     if (done) done = ledger_.write_reached(run, step.step.id, reached_page(page, backfill, layout));
     if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);

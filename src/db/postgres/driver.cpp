@@ -217,7 +217,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         {options_.schema}};
   }
 
-  Sql<std::vector<Standing>> standing() override {
+  Sql<std::vector<ExistingObject>> existing_objects() override {
     auto rows = query(
         "select n.nspname, o.name, n.nspname = any (pg_catalog.current_schemas(false)) from ("
         "select relnamespace as place, relname as name, oid, 'pg_catalog.pg_class'::pg_catalog.regclass as list "
@@ -231,7 +231,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
         {options_.schema});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<Standing> things;
+    std::vector<ExistingObject> things;
     things.reserve(rows->size());
     for (const Row& row : *rows) things.push_back({row[0], row[1], row[2] == "t"});
     return things;

@@ -76,7 +76,7 @@ SqlError::Kind kind_of(std::string_view state) {
 class Cancellation {
  public:
   void ask(PGconn* connection) {
-    if (under_way() || (asked_ && since(*asked_) < kCancelEvery)) return;
+    if (in_progress() || (asked_ && since(*asked_) < kCancelEvery)) return;
     PGcancel* cancel = PQgetCancel(connection);
     if (cancel == nullptr) return;
     asked_ = Steady::now();
@@ -98,7 +98,7 @@ class Cancellation {
   Cancellation& operator=(const Cancellation&) = delete;
 
  private:
-  [[nodiscard]] bool under_way() const {
+  [[nodiscard]] bool in_progress() const {
     return done_.valid() && done_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
   }
 

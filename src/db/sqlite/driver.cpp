@@ -321,13 +321,13 @@ class SqliteDriver final : public Driver {
         {options_.schema + "_"}};
   }
 
-  Sql<std::vector<Standing>> standing() override {
+  Sql<std::vector<ExistingObject>> existing_objects() override {
     auto rows = query(
         "select name from sqlite_master where substr(name, 1, 7) not in ('sqlite_', 'syzygy_') and "
         "substr(tbl_name, 1, 7) <> 'syzygy_'",
         {});
     if (!rows) return std::unexpected(rows.error());
-    std::vector<Standing> things;
+    std::vector<ExistingObject> things;
     for (const Row& row : *rows) things.push_back({"main", row[0], true});
     return things;
   }
@@ -452,9 +452,9 @@ class SqliteDriver final : public Driver {
     db_ = std::move(db);
     connected_ = true;
     // The first read detects a file that is not a database.
-    auto looked = rows_of("pragma schema_version", {}, {});
-    if (!looked && looked.error().kind != SqlError::Kind::kLockTimeout) {
-      SqlError error = looked.error();
+    auto probed = rows_of("pragma schema_version", {}, {});
+    if (!probed && probed.error().kind != SqlError::Kind::kLockTimeout) {
+      SqlError error = probed.error();
       disconnect();
       return std::unexpected(std::move(error));
     }

@@ -49,17 +49,17 @@ bool stands_by_itself(ObjectKind kind) {
 
 }  // namespace
 
-ExistingObjects::ExistingObjects(const std::vector<Standing>& things) {
-  for (const Standing& thing : things) {
+ExistingObjects::ExistingObjects(const std::vector<ExistingObject>& things) {
+  for (const ExistingObject& thing : things) {
     by_name_[lower(thing.name)].push_back(thing);
     schemas_.insert(lower(thing.schema));
   }
 }
 
-bool ExistingObjects::stands(const ObjectName& object, bool any_schema) const {
+bool ExistingObjects::exists(const ObjectName& object, bool any_schema) const {
   if (object.name.empty() || !stands_by_itself(object.kind)) return false;
   const auto found = by_name_.find(lower(object.name));
-  return found != by_name_.end() && std::ranges::any_of(found->second, [&](const Standing& thing) {
+  return found != by_name_.end() && std::ranges::any_of(found->second, [&](const ExistingObject& thing) {
            return object.schema.empty() ? thing.seen || any_schema : lower(object.schema) == lower(thing.schema);
          });
 }
@@ -70,7 +70,7 @@ bool ExistingObjects::changed_by(const Action& action, std::string_view statemen
   if (action.object.kind == ObjectKind::kSchema) {
     return action.kind != ActionKind::kCreate && schemas_.contains(lower(action.object.name));
   }
-  return stands(action.object, any_schema) || stands(action.on, any_schema);
+  return exists(action.object, any_schema) || exists(action.on, any_schema);
 }
 
 // Checks every word, including those in strings and bodies.

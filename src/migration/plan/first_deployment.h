@@ -16,33 +16,33 @@
 namespace syzygy {
 
 // An existing table, view, type or function that does not belong to the system, an extension or Syzygy.
-struct Standing {
+struct ExistingObject {
   std::string schema;
   std::string name;
   bool seen = true;  // visible to the migrating session without its schema
 };
 
 // The state of a target whose history is empty, or whose first deployment is still in progress.
-struct Beginning {
+struct FirstDeployment {
   // A first deployment has started and none has succeeded since, so the objects that it created do not count.
-  bool under_way = false;
-  std::vector<Standing> standing;  // not read if `under_way`
+  bool in_progress = false;
+  std::vector<ExistingObject> existing_objects;  // not read if `in_progress`
 };
 
 class ExistingObjects {
  public:
-  explicit ExistingObjects(const std::vector<Standing>& things);
+  explicit ExistingObjects(const std::vector<ExistingObject>& things);
 
   // Whether the statements change any of the objects. Opaque code is assumed to change whatever it names; a mere
   // reference is not a change.
   [[nodiscard]] bool changed_by(const std::vector<Statement>& statements, const std::vector<Analysis>& analyses) const;
 
  private:
-  [[nodiscard]] bool stands(const ObjectName& object, bool any_schema) const;
+  [[nodiscard]] bool exists(const ObjectName& object, bool any_schema) const;
   [[nodiscard]] bool changed_by(const Action& action, std::string_view statement, bool any_schema) const;
   [[nodiscard]] bool named_in(std::string_view text) const;
 
-  std::map<std::string, std::vector<Standing>> by_name_;  // lowercase, like `schemas_`
+  std::map<std::string, std::vector<ExistingObject>> by_name_;  // lowercase, like `schemas_`
   std::set<std::string> schemas_;
 };
 

@@ -35,7 +35,8 @@ std::unexpected<Error> refuse(std::string reason, std::string message, std::map<
 }
 
 std::unexpected<Error> stopped() {
-  return failure(ErrorCode::kCancelled, "STOPPED", "interrupted while planning; nothing was applied");
+  return failure(ErrorCode::kCancelled, "STOPPED",
+                 "interrupted while planning; nothing was applied. Rerun this command to continue");
 }
 
 // A migration without a stage of its own runs in whichever stage comes first.
@@ -155,7 +156,8 @@ class Planner {
   Result<MigrationPlan> make(const std::vector<AppliedStep>& applied) {
     for (const AppliedStep& step : applied) applied_.emplace(step.id, &step);
     if (request_.to && request_.revert_to) {
-      return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID", "--to and --revert-to cannot be used together");
+      return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
+                     "--to and --revert-to cannot be used together; pass only one");
     }
     for (const auto& [id, step] : applied_) {
       if (find_migration(migrations_, id) == nullptr && !has_newer_text(id)) {
@@ -244,8 +246,9 @@ class Planner {
                       " was changed after it was applied (its checksum is now " + first.up.content.substr(0, 12) +
                       ", the history has " + applied_.at(first.id)->content.substr(0, 12) +
                       "); restore the file and make the change in a new migration, or, if the database already matches "
-                      "the file, run: syzygy history accept " +
-                      first.id.value + " --reason \"...\"" + (others.empty() ? "" : " (also changed: " + others + ")"),
+                      "the file, run: " +
+                      suggest(suggested::kHistoryAccept, request_.command_flags, {first.id.value, "--reason", "..."}) +
+                      (others.empty() ? "" : " (also changed: " + others + ")"),
                   {{"id", first.id.value}, {"file", first.up.path}});
   }
 
@@ -424,10 +427,10 @@ class Planner {
       StageDecision decision = decide(migration, *read);
       all.emplace_back(Pending{&migration, std::move(*read), std::move(decision)});
     }
-    result_.beginning = why_first(all);
-    if (stage_ == PlanStage::kPreDeploy && !result_.beginning.empty()) {
+    result_.first_deployment_reason = why_first(all);
+    if (stage_ == PlanStage::kPreDeploy && !result_.first_deployment_reason.empty()) {
       const bool all_alike = std::ranges::all_of(all, [&](const Pending& one) { return wanted(stage_, one.decision); });
-      if (request_.beginning->under_way || !all_alike) stage_ = PlanStage::kAll;
+      if (request_.first_deployment->in_progress || !all_alike) stage_ = PlanStage::kAll;
     }
     Blocked blocked;
     StageQuestion question{.asked = stage_};  // covers all files, so that they can be fixed together
@@ -447,20 +450,22 @@ class Planner {
       blocked = {};
       closed_.clear();
     }
-    if (!question.about.empty()) return std::unexpected(request_.for_author ? question.ask_author() : question.ask());
+    if (!question.about.empty())
+      return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
     if (!refused) return {};
     if (!request_.for_author) refused->message += question.or_old();
     return std::unexpected(std::move(*refused));
   }
 
   [[nodiscard]] std::string why_first(const std::vector<Pending>& all) const {
-    if (!request_.beginning) return "";
-    if (request_.beginning->under_way) return "the first deployment to this database has started and not finished";
+    if (!request_.first_deployment) return "";
+    if (request_.first_deployment->in_progress)
+      return "the first deployment to this database has started and not finished";
     if (!applied_.empty()) return "";
-    if (request_.beginning->standing.empty()) return "this database is empty";
-    const ExistingObjects standing(request_.beginning->standing);
+    if (request_.first_deployment->existing_objects.empty()) return "this database is empty";
+    const ExistingObjects existing_objects(request_.first_deployment->existing_objects);
     const bool touched = std::ranges::any_of(
-        all, [&](const Pending& one) { return standing.changed_by(one.read.statements, one.read.analyses); });
+        all, [&](const Pending& one) { return existing_objects.changed_by(one.read.statements, one.read.analyses); });
     return touched ? "" : "these migrations change nothing that already exists in this database";
   }
 
@@ -546,10 +551,12 @@ class Planner {
   // Advice on applying the deferred migration first without breaking running code.
   [[nodiscard]] std::string first_the_other(const Pending& by) const {
     const std::string& id = by.migration->id.value;
-    if (by.decision.stage == Stage::kPreDeploy) return "apply " + id + " first: syzygy migrate --pre-deploy --to " + id;
+    const bool pre_deploy = by.decision.stage == Stage::kPreDeploy;
+    const std::string command = suggest(suggested::kMigrate, request_.command_flags,
+                                        {pre_deploy ? "--pre-deploy" : "--post-deploy", "--to", id});
+    if (pre_deploy) return "apply " + id + " first: " + command;
     return "release them separately: ship " + id +
-           " first, and once no code from the previous release is running, run syzygy migrate --post-deploy --to " +
-           id + "; then ship this one";
+           " first, and once no code from the previous release is running, run " + command + "; then ship this one";
   }
 
   // Adds the migration to the plan, or defers it.
@@ -629,7 +636,8 @@ class Planner {
     const StageDecision& decision = decision_of(migration);
     if (decision.question) {
       if (stage_ == PlanStage::kAll) return decision;
-      return std::unexpected(StageQuestion{stage_, {{&migration, &decision}}, migration.id}.ask());
+      return std::unexpected(
+          StageQuestion{stage_, {{&migration, &decision}}, migration.id}.ask(request_.command_flags));
     }
     return StageDecision{inverse(decision.stage), StageSource::kInverse,
                          "reverts a migration that is " + std::string(to_string(decision.stage)) + ", " + decision.why};

@@ -15,6 +15,7 @@
 #include "base/plan.h"
 #include "base/result.h"
 #include "migration/plan/first_deployment.h"
+#include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
 #include "migration/sql/statements.h"
 #include "migration/stage/stage.h"
@@ -37,9 +38,10 @@ struct PlanRequest {
   bool allow_out_of_order = false;
   OnApplierLost on_applier_lost = OnApplierLost::kStop;
   StageRules stages;
-  std::optional<Beginning> beginning = {};  // nullopt: not a first deployment, or not checked
-  bool for_author = false;                  // checking files under review: errors advise only changes to the files
-  std::stop_token quit = {};                // polled for each statement; the error is STOPPED
+  std::optional<FirstDeployment> first_deployment = {};  // nullopt: not a first deployment, or not checked
+  bool for_author = false;          // checking files under review: errors advise only changes to the files
+  std::stop_token quit = {};        // polled for each statement; the error is STOPPED
+  CommandFlags command_flags = {};  // for the commands that errors suggest
 };
 
 // One step, with everything needed to apply it.
@@ -64,7 +66,7 @@ struct MigrationPlan {
   Plan plan;  // no steps: nothing is pending
   // Why this is the application's first deployment to the database, in which case a pre-deploy plan includes both
   // stages. Empty if it is not, or if that was not checked.
-  std::string beginning;
+  std::string first_deployment_reason;
   std::vector<PlannedStep> steps;
   std::vector<HeldBack> held_back;       // excluded by the requested stage
   std::vector<StepId> not_in_directory;  // applied but not in the directory; normal for an older image

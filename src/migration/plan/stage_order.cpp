@@ -4,7 +4,7 @@
 
 namespace syzygy {
 
-Result<void> check_stage_order(const MigrationPlan& plan) {
+Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& flags) {
   if (plan.plan.stage != PlanStage::kPostDeploy || plan.held_back.empty()) return {};
   const HeldBack& pending = plan.held_back.front();
   const auto overtaking = std::ranges::find_if(plan.steps, [&](const PlannedStep& step) {
@@ -14,8 +14,9 @@ Result<void> check_stage_order(const MigrationPlan& plan) {
   return failure(ErrorCode::kFailedPrecondition, "PRE_DEPLOY_PENDING",
                  "post-deploy migration " + overtaking->step.id.value + " cannot run while the earlier pre-deploy " +
                      "migration " + pending.id.value + " (" + pending.file +
-                     ") is pending: the release may not be deployed yet. Run syzygy migrate --pre-deploy, deploy the "
-                     "release, and then rerun this command",
+                     ") is pending: the release may not be deployed yet. Run " +
+                     suggest(suggested::kMigrate, flags, {"--pre-deploy"}) +
+                     ", deploy the release, and then rerun this command",
                  {{"id", overtaking->step.id.value}, {"file", overtaking->file}, {"pending", pending.id.value}});
 }
 

@@ -9,6 +9,6 @@
 namespace syzygy {
 
 // Error: kFailedPrecondition, reason PRE_DEPLOY_PENDING.
-Result<void> check_stage_order(const MigrationPlan& plan);
+Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& flags = {});
 
 }  // namespace syzygy

@@ -11,7 +11,7 @@ constexpr std::size_t kNamedMax = 20;  // migrations listed in one error
 
 std::string flag_of(PlanStage asked) { return asked == PlanStage::kPreDeploy ? "--pre-deploy" : "--post-deploy"; }
 
-Error StageQuestion::ask() const {
+Error StageQuestion::ask(const CommandFlags& flags) const {
   const bool one = about.size() == 1;
   const StepId& first = about.front().migration->id;
   Error error = *about.front().decision->question;
@@ -39,7 +39,7 @@ Error StageQuestion::ask() const {
       first.value + "\" = \"pre_deploy\"";
   if (!halves.empty())
     error.message += "\n  syzygy split " + halves + "\n      splits the file by stage, or explains why it cannot";
-  error.message += "\n  syzygy migrate\n      without " + flag_of(asked) +
+  error.message += "\n  " + suggest(suggested::kMigrate, flags) + "\n      without " + flag_of(asked) +
                    ": applies all pending migrations in order, regardless of stage";
   return error;
 }

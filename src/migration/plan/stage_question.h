@@ -6,6 +6,7 @@
 
 #include "base/plan.h"
 #include "base/result.h"
+#include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
 
@@ -22,7 +23,7 @@ struct StageQuestion {
   StepId settled_after = {};  // a value of stages_after that would fix the plan; empty if none would
 
   // REQUIRES: `about` is not empty. The reason and metadata come from its first element.
-  [[nodiscard]] Error ask() const;
+  [[nodiscard]] Error ask(const CommandFlags& flags) const;
   // The variant for the author of the files: each migration separately, with the change to make in it.
   [[nodiscard]] Error ask_author() const;
   // A suffix that suggests stages_after, for errors that it could fix; otherwise empty.
