@@ -1,7 +1,7 @@
 """No #include goes against the arrows, and src/round stays pure: no clock, random number, thread, Asio, input or output.
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
-base <- migration <- db <- history <- applier <- client/cli
+base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- client/cli
 access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
@@ -26,13 +26,14 @@ MAY_INCLUDE = {
     "src/db": {"db", "migration", "address", "base"},
     "src/history": {"history", "db", "migration", "base"},
     "src/applier": {"applier", "history", "db", "migration", "address", "base"},
+    "src/workload": {"workload", "db", "migration", "base"},
     "src/engine": {"engine", "round", "store", "base"},
     "src/api": {"api", "access", "engine", "round", "base"},
     "src/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
     "src/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},
-    "client/cli": {"client/cli", "client/cpp", "access", "applier", "history", "db", "migration", "address", "base", "syzygy"},
+    "client/cli": {"client/cli", "client/cpp", "access", "applier", "workload", "history", "db", "migration", "address", "base", "syzygy"},
 }
 
 # What has no place in the heart. The standard headers are those that come with a clock, a thread, or a way out.
@@ -82,7 +83,7 @@ def against_the_arrows(path: str, text: str) -> list[str]:
 
 # What each program is linked from. Two types of one name in it are one type to the linker, which takes the destructor of either.
 PROGRAMS = {
-    "syzygy": ("src/base", "src/access", "src/address", "src/migration", "src/db", "src/history", "src/applier", "client"),
+    "syzygy": ("src/base", "src/access", "src/address", "src/migration", "src/db", "src/history", "src/applier", "src/workload", "client"),
     "syzygyd": (
         "src/base",
         "src/access",
