@@ -50,5 +50,6 @@ endforeach()
 install(FILES src/base/ids.h src/base/result.h src/base/time.h src/base/version.h DESTINATION ${headers}/base COMPONENT development)
 install(FILES ${CMAKE_BINARY_DIR}/proto/syzygy/v1/syzygy.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/syzygy.grpc.pb.h
   ${CMAKE_BINARY_DIR}/proto/syzygy/v1/audit.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/audit.grpc.pb.h
+  ${CMAKE_BINARY_DIR}/proto/syzygy/v1/activity.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/activity.grpc.pb.h
   DESTINATION ${headers}/syzygy/v1 COMPONENT development)
 install(DIRECTORY proto/ DESTINATION ${CMAKE_INSTALL_DATADIR}/syzygy/proto COMPONENT development FILES_MATCHING PATTERN "*.proto" PATTERN "*.py")

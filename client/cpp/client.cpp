@@ -118,6 +118,7 @@ Result<Response> Client::Impl::call(const Request& request, const Bound& bound, 
   const auto waker = std::make_shared<Waker>();
   Tries tries(link.options());
   bool refreshed = false;
+  std::size_t failures = 0;
   while (true) {
     const BootTime give_up =
         link.ever_answered() ? bound.until : std::min(bound.until, plus(began, link.options().connect_timeout));
@@ -142,6 +143,8 @@ Result<Response> Client::Impl::call(const Request& request, const Bound& bound, 
     if (why.error.code == ErrorCode::kUnauthenticated && !std::exchange(refreshed, true) && link.refresh_token())
       continue;
     if (!why.passing) return std::unexpected(std::move(why.error));
+    if (!link.options().retries && ++failures >= link.options().endpoints.size())
+      return std::unexpected(link.unreachable(BootClock::now() - began));
     if (auto hopeless = link.hopeless(flight->line(), why, give_up, bound.stop))
       return std::unexpected(*std::move(hopeless));
     if (!rest(tries.pause_after(why), give_up, bound)) continue;  // the head of the loop says which
@@ -360,6 +363,13 @@ Result<v1::CheckReleaseResponse> Client::check_release(const v1::CheckReleaseReq
 }
 Result<v1::ListDeedsResponse> Client::list_deeds(const v1::ListDeedsRequest& request, const Bound& bound) {
   return impl_->call<v1::ListDeedsResponse>(request, bound);
+}
+Result<v1::ReportActivityResponse> Client::report_activity(const v1::ReportActivityRequest& request,
+                                                           const Bound& bound) {
+  return impl_->call<v1::ReportActivityResponse>(request, bound);
+}
+Result<v1::ListActivityResponse> Client::list_activity(const v1::ListActivityRequest& request, const Bound& bound) {
+  return impl_->call<v1::ListActivityResponse>(request, bound);
 }
 Result<v1::BarrierResponse> Client::enter(const v1::EnterRequest& request, const Bound& bound) {
   return impl_->call<v1::BarrierResponse>(request, bound, duration_of(request.wait()));

@@ -24,6 +24,10 @@
 namespace syzygy::v1 {
 class ListDeedsRequest;  // syzygy/v1/audit.pb.h
 class ListDeedsResponse;
+class ReportActivityRequest;  // syzygy/v1/activity.pb.h
+class ReportActivityResponse;
+class ListActivityRequest;
+class ListActivityResponse;
 }  // namespace syzygy::v1
 
 namespace syzygy {
@@ -43,6 +47,7 @@ struct ClientOptions {
   Duration backoff_max{3'000};
   std::string user_agent = "syzygy";
   bool connect_at_once = false;  // open() begins to connect to the first endpoint, on a thread of its own
+  bool retries = true;           // false: a call fails once it has tried every endpoint. Streams always retry
 };
 
 // A call's deadline, and the stop source that can end it early.
@@ -91,6 +96,10 @@ class Client {
   Result<v1::BarrierResponse> await(const v1::AwaitRequest& request, const Bound& bound);
   Result<v1::BarrierResponse> sever_barrier(const v1::SeverBarrierRequest& request, const Bound& bound);
   Result<v1::ListBarriersResponse> list_barriers(const v1::ListBarriersRequest& request, const Bound& bound);
+
+  // A daemon that is too old for these returns kUnimplemented.
+  Result<v1::ReportActivityResponse> report_activity(const v1::ReportActivityRequest& request, const Bound& bound);
+  Result<v1::ListActivityResponse> list_activity(const v1::ListActivityRequest& request, const Bound& bound);
 
   // Streams. The callbacks run on the calling thread, one at a time. After a lost connection the watch resumes from the
   // last delivered (epoch, revision) and drops duplicates. `on_change` returns false to end the watch successfully.

@@ -137,6 +137,7 @@ std::shared_ptr<const DaemonLine> Link::open(std::size_t endpoint) {
   line->barrier = v1::Barrier::NewStub(line->channel);
   line->presence = v1::Presence::NewStub(line->channel);
   line->audit = v1::Audit::NewStub(line->channel);
+  line->activity = v1::Activity::NewStub(line->channel);
   return line;
 }
 

@@ -21,6 +21,7 @@
 #include "client/cpp/client.h"
 #include "client/cpp/rpc_error.h"
 #include "client/cpp/waker.h"
+#include "syzygy/v1/activity.grpc.pb.h"
 #include "syzygy/v1/audit.grpc.pb.h"
 #include "syzygy/v1/syzygy.grpc.pb.h"
 
@@ -35,6 +36,7 @@ struct DaemonLine {
   std::unique_ptr<v1::Barrier::Stub> barrier;
   std::unique_ptr<v1::Presence::Stub> presence;
   std::unique_ptr<v1::Audit::Stub> audit;
+  std::unique_ptr<v1::Activity::Stub> activity;
 };
 
 double chance();  // uniform in [0, 1)
@@ -134,6 +136,8 @@ SYZYGY_CALL(barrier, Await)
 SYZYGY_CALL(barrier, SeverBarrier)
 SYZYGY_CALL(barrier, ListBarriers)
 SYZYGY_CALL(audit, ListDeeds)
+SYZYGY_CALL(activity, ReportActivity)
+SYZYGY_CALL(activity, ListActivity)
 #undef SYZYGY_CALL
 
 // What a completion of the queue points to.

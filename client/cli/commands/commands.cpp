@@ -6,33 +6,16 @@
 #include <algorithm>
 #include <cctype>
 
-#include "base/version.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/client_options.h"
 #include "client/cli/run/process_exit.h"
 
 namespace syzygy::cli {
 
 std::shared_ptr<Client> open_client(const Context& context, int& code) {
-  const Settings& s = context.settings;
-  auto endpoints = parse_endpoints(s.daemon);
-  if (!endpoints) {
-    code = fail_locally(context, endpoints.error());
-    return nullptr;
-  }
-  ClientOptions options;
-  options.endpoints = *endpoints;
-  options.tls = s.tls;
-  options.ca_file = s.ca_file;
-  options.cert_file = s.cert_file;
-  options.key_file = s.key_file;
-  options.server_name = s.server_name;
-  options.token_file = s.token_file;
-  options.insecure_token = s.insecure_token;
-  options.connect_timeout = s.connect_timeout;
-  options.connect_at_once = true;
-  options.user_agent = "syzygy/" + std::string(kVersion);
-  auto client = Client::open(std::move(options));
+  auto options = client_options(context.settings);
+  auto client = options ? Client::open(*std::move(options)) : std::unexpected(options.error());
   if (!client) {
     code = fail_locally(context, client.error());
     return nullptr;

@@ -1,0 +1,79 @@
+#include "client/cli/run/activity_outbox.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace syzygy::cli {
+namespace {
+
+// Whether this process is still attached to it. A backfill inside a round keeps its process while it is paused.
+bool is_attended(const activity::Backfill& backfill) {
+  return backfill.state == activity::State::kRunning ||
+         (backfill.state == activity::State::kPaused && !backfill.background);
+}
+
+}  // namespace
+
+void ActivityOutbox::put(activity::Backfill backfill) {
+  if (backfills_.size() >= activity::kBackfillsMax && !backfills_.contains(backfill.id)) return;
+  auto& pending = backfills_[backfill.id];
+  pending.value = std::move(backfill);
+  pending.revision = ++revision_;
+}
+
+void ActivityOutbox::put_all(std::vector<activity::Backfill> backfills) {
+  std::erase_if(backfills_, [](const auto& entry) { return !is_attended(entry.second.value); });
+  const auto finished =
+      std::stable_partition(backfills.begin(), backfills.end(), [](const auto& one) { return !one.finished(); });
+  activity::Report report;
+  report.all_backfills = static_cast<std::size_t>(finished - backfills.begin()) <= activity::kBackfillsMax;
+  std::reverse(finished, backfills.end());  // keep the newest
+  if (backfills.size() > activity::kBackfillsMax) backfills.resize(activity::kBackfillsMax);
+  report.backfills = std::move(backfills);
+  all_ = Pending<activity::Report>{std::move(report), ++revision_};
+}
+
+void ActivityOutbox::put(activity::Hold hold) {
+  if (hold.evidence.size() > activity::kEvidenceMax) {
+    hold.evidence_omitted += static_cast<std::uint32_t>(hold.evidence.size() - activity::kEvidenceMax);
+    hold.evidence.resize(activity::kEvidenceMax);
+  }
+  hold_ = Pending<std::optional<activity::Hold>>{std::move(hold), ++revision_};
+}
+
+void ActivityOutbox::release_hold() { hold_ = Pending<std::optional<activity::Hold>>{std::nullopt, ++revision_}; }
+
+void ActivityOutbox::close() {
+  for (auto& [id, pending] : backfills_) {
+    if (!is_attended(pending.value)) continue;
+    pending.value.state = activity::State::kQueued;
+    pending.revision = ++revision_;
+  }
+  if (hold_ && hold_->value) {
+    hold_->value->ended = true;
+    hold_->revision = ++revision_;
+  }
+}
+
+std::vector<activity::Report> ActivityOutbox::reports() const {
+  std::vector<activity::Report> reports;
+  if (all_) reports.push_back(all_->value);
+  if (backfills_.empty() && !hold_) return reports;
+  activity::Report& own = reports.emplace_back();
+  for (const auto& [id, pending] : backfills_) own.backfills.push_back(pending.value);
+  if (hold_) {
+    own.hold = hold_->value;
+    own.hold_released = !hold_->value;
+  }
+  return reports;
+}
+
+void ActivityOutbox::delivered(std::uint64_t revision) {
+  if (all_ && all_->revision <= revision) all_.reset();
+  std::erase_if(backfills_, [&](const auto& entry) {
+    return entry.second.revision <= revision && !is_attended(entry.second.value);
+  });
+  if (hold_ && hold_->revision <= revision && (!hold_->value || hold_->value->ended)) hold_.reset();
+}
+
+}  // namespace syzygy::cli
