@@ -1,7 +1,8 @@
-"""Inject faults into `syzygy migrate`. Exits 1 if any case breaks a rule.
+"""Inject faults into `syzygy migrate` and `syzygy backfill run`. Exits 1 if any case breaks a rule.
 
   python -m tests.e2e.fault_oracle --jobs 8
   python -m tests.e2e.fault_oracle --kind index --only 'cut|crash' --sample 20
+  python -m tests.e2e.fault_oracle --kind inline queue worker --only failover
   python -m tests.e2e.fault_oracle --seed 7 --replay index/pooled/cut/reply-12
 
 SYZYGY and SYZYGYD name the programs, and SYZYGY_TEST_POSTGRES the bin directory of another PostgreSQL. TMPDIR=/dev/shm is faster.

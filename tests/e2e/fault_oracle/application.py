@@ -8,15 +8,25 @@ from typing import Any
 import psycopg
 
 
+def _visit_item(connection: "psycopg.Connection[Any]") -> None:
+    connection.execute("UPDATE items SET visits = visits + 1 WHERE id = 299")
+
+
 class Application:
-    """Runs on a thread of its own until close(). The server times the waits, so a slow test process cannot cause a failure."""
+    """Calls `write` on a thread of its own until close(). The server times the waits, so a slow test process cannot cause a failure."""
 
     NAME = "shop"
 
-    def __init__(self, connect: Callable[[], "psycopg.Connection[Any]"], patience_seconds: float) -> None:
+    def __init__(
+        self,
+        connect: Callable[[], "psycopg.Connection[Any]"],
+        patience_seconds: float,
+        write: Callable[["psycopg.Connection[Any]"], None] = _visit_item,
+    ) -> None:
         self.was_blocked = False
         self.writes = 0
         self._connect = connect
+        self._write = write
         self._patience_seconds = patience_seconds
         self._closed = threading.Event()
         self._thread = threading.Thread(target=self._run, daemon=True)
@@ -32,7 +42,7 @@ class Application:
                 connection.execute(f"SET application_name = {self.NAME}; SET lock_timeout = '{self._patience_seconds:g}s'")
                 while not self._closed.wait(0.1):
                     try:
-                        connection.execute("UPDATE items SET visits = visits + 1 WHERE id = 299")
+                        self._write(connection)
                         self.writes += 1
                     except psycopg.errors.LockNotAvailable:
                         self.was_blocked = True

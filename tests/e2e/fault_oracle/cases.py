@@ -4,7 +4,7 @@ import enum
 import random
 from dataclasses import dataclass
 
-from .plans import PLANS
+from .plans import DIRECTIVE_KINDS, PLANS, Phase
 
 
 class Route(enum.StrEnum):
@@ -20,6 +20,7 @@ class Fault(enum.StrEnum):
     FREEZE = "freeze"  # the applier gets SIGSTOP
     CRASH = "crash"  # the server crashes and recovers
     FAILOVER = "failover"  # the server crashes, and an asynchronous standby takes its address
+    KILL = "kill"  # the applier gets SIGKILL
 
 
 class Moment(enum.StrEnum):
@@ -68,6 +69,11 @@ class Case:
     def loss(self) -> Loss:
         return self._random().choices(list(Loss), weights=(1, 4, 1))[0]
 
+    @property
+    def first_lost_round_trip(self) -> int:
+        """For a backfill with Loss.STEPS. The standby keeps the earlier batches, so the applier's own cursor is ahead of the table."""
+        return self.number - self._random().randint(1, 6)
+
     def _random(self) -> random.Random:
         return random.Random(f"{self.seed} {self.name}")
 
@@ -76,10 +82,13 @@ def cases_of(kind: str, route: Route, round_trips: range, seed: int) -> list[Cas
     points = [(moment, number) for number in round_trips for moment in (Moment.REQUEST, Moment.REPLY)] + [(Moment.STATEMENT, 1)]
     if kind == "large":
         points = [(Moment.PERCENT, number) for number in (1, 50, 99)]
-    # The relay still delivers the request of a frozen applier, so that freezing it at the reply would repeat the case.
-    return [
-        Case(kind, route, fault, *point, seed) for fault in Fault for point in points if (fault, point[0]) != (Fault.FREEZE, Moment.REPLY)
-    ]
+    if kind == Phase.QUEUE:
+        points.remove((Moment.STATEMENT, 1))  # no batch runs
+    # For the other kinds, kill_loop.py covers SIGKILL.
+    faults = [fault for fault in Fault if fault is not Fault.KILL or kind in DIRECTIVE_KINDS]
+    # The relay still delivers the request of a frozen or killed applier, so that stopping it at the reply would repeat the case.
+    repeats = {(Fault.FREEZE, Moment.REPLY), (Fault.KILL, Moment.REPLY)}
+    return [Case(kind, route, fault, *point, seed) for fault in faults for point in points if (fault, point[0]) not in repeats]
 
 
 def sample(cases: list[Case], count: int, seed: int) -> list[Case]:

@@ -1,5 +1,6 @@
 """The migrations of a case. The step under test runs between two transactional steps, so that a gap or a wrong order shows."""
 
+import enum
 import functools
 from contextlib import closing
 from dataclasses import dataclass, field
@@ -7,6 +8,7 @@ from pathlib import Path
 
 from ..support.processes import ScratchDirectory
 from ..support.site import syzygy
+from . import accounts
 
 LARGE_FILE_BYTES = 10_000_000
 PAUSE_SECONDS = 0.5
@@ -26,12 +28,18 @@ CREATE FUNCTION pause() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
 END $$;
 CREATE EVENT TRIGGER pause ON ddl_command_end EXECUTE FUNCTION pause();
 """
-_PAUSE_IN_BACKFILL = f"""
-CREATE FUNCTION pause() RETURNS bool LANGUAGE sql AS 'SELECT true FROM pg_sleep({PAUSE_SECONDS})';
-ALTER TABLE items ADD CHECK (id <> 300 OR pause()) NOT VALID;
-"""
+_PAUSE_FUNCTION = f"CREATE FUNCTION pause() RETURNS bool LANGUAGE sql AS 'SELECT true FROM pg_sleep({PAUSE_SECONDS})';"
+_PAUSE_IN_BACKFILL = _PAUSE_FUNCTION + "ALTER TABLE items ADD CHECK (id <> 300 OR pause()) NOT VALID;"
 _NO_TRANSACTION = "-- syzygy:no-transaction\n"
 _ADD_COLUMN = "ALTER TABLE items ADD COLUMN IF NOT EXISTS note text;\n"  # a second run must be counted, not fail
+
+
+class Phase(enum.StrEnum):
+    """The run of a `-- syzygy:backfill` step that meets the fault."""
+
+    INLINE = "inline"  # `migrate` runs the backfill inside the round
+    QUEUE = "queue"  # `migrate` queues a background backfill
+    WORKER = "worker"  # `backfill run` works on it
 
 
 @dataclass(frozen=True)
@@ -49,6 +57,12 @@ class Plan:
     reverts: bool = False
     resumable: bool = True  # whether the next run continues without an operator, given a direct connection
     pause: str = _PAUSE_IN_DDL  # makes the step under test sleep while it holds its locks
+    phase: Phase | None = None  # only for a backfill of the table `accounts`
+
+    @property
+    def promised(self) -> int:
+        """How many steps must be finished when the run under test exits 0."""
+        return {Phase.QUEUE: 1, Phase.WORKER: 2}.get(self.phase, len(self.steps))
 
 
 def _count(name: str) -> str:
@@ -106,6 +120,13 @@ def _validation() -> Plan:
     return Plan(_steps(validation, (validated,), transactional=False), {"0001": _TABLES, "0002": add_column, "0003": backfill})
 
 
+def _directive(phase: Phase) -> Plan:
+    directive = "-- syzygy:backfill\n" if phase is Phase.INLINE else "-- syzygy:backfill background\n"
+    first, backfill, last = _steps(directive + accounts.BACKFILL, accounts.EFFECTS, transactional=False)
+    dependent = Step(last.id, f"-- syzygy:depends {backfill.id}\n{last.text}", last.effects)
+    return Plan((first, backfill, dependent), {"0001": _TABLES + accounts.SETUP}, pause=_PAUSE_FUNCTION + accounts.PAUSE, phase=phase)
+
+
 @functools.cache
 def _split_type_change() -> list[str]:
     with closing(ScratchDirectory("split")) as scratch:
@@ -125,4 +146,6 @@ PLANS = {
     "backfill": _backfill,
     "validation": _validation,
     "large": _large,
+    **{phase.value: functools.partial(_directive, phase) for phase in Phase},
 }
+DIRECTIVE_KINDS = tuple(phase.value for phase in Phase)

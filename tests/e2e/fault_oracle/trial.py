@@ -3,22 +3,28 @@
 import signal
 import threading
 import time
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 
 import psycopg
 
 from ..support.processes import BOUND, SLOWNESS, Process, wait_until
 from ..support.relay import Chunk
+from . import accounts
 from .application import Application
 from .cases import Case, Fault, Loss, Moment, Route
 from .deployment import LEASE_SECONDS, Deployment
-from .plans import FIRST_COUNTER, LARGE_FILE_BYTES, LAST_COUNTER, PAUSE_SECONDS, PLANS
-from .state import StepState, broken_rules, is_finished, read_state
+from .plans import FIRST_COUNTER, LARGE_FILE_BYTES, LAST_COUNTER, PAUSE_SECONDS, PLANS, Phase
+from .state import StepState, broken_rules, is_finished, keeps_promise, read_state
 
 FAILED, OUTCOME_UNKNOWN = 80, 84
 _SLACK_SECONDS = 5 * SLOWNESS
 _RUN_SECONDS = 1.5 * BOUND
+_PATIENCE_SECONDS = PAUSE_SECONDS + LEASE_SECONDS + _SLACK_SECONDS  # of the application
+_IDLE_WRITERS = """
+SELECT FROM pg_locks JOIN pg_stat_activity USING (pid)
+WHERE relation = 'accounts'::regclass AND mode <> 'AccessShareLock' AND state = 'idle in transaction'
+"""
 
 
 @dataclass
@@ -32,18 +38,30 @@ class Result:
 
 
 def round_trips_to_test(image: str, kind: str, route: Route) -> range:
-    """Measured in a run without a fault: all round trips for the transactional plan, and those between the outer steps for the others."""
+    """Measured in a run without a fault: all round trips for the transactional plan and the worker, else those between the outer steps."""
     if kind == "large":
         return range(0)  # its points are positions in the file
     requests: list[Chunk] = []
-    with closing(Deployment(image, PLANS[kind](), route, requests.append)) as deployment:
+    plan = PLANS[kind]()
+    holding_locks: list[int] = []
+
+    def observe(chunk: Chunk) -> None:
+        requests.append(chunk)
+        if plan.phase and chunk.ends_reply and chunk.data.endswith(b"T"):  # a transaction is open
+            with deployment.connect() as connection:
+                holding_locks.extend(chunk.round_trip for _ in connection.execute(_IDLE_WRITERS))
+
+    with closing(Deployment(image, plan, route, observe)) as deployment:
         assert deployment.start_undisturbed().wait() == 0, deployment.site.said()
         with deployment.connect() as connection:
-            state = read_state(connection, deployment.plan)
-        assert is_finished(state) and not broken_rules(state), f"{kind}/{route} without a fault: {'; '.join(map(str, state))}"
-        if kind == "transactional":
-            return range(1, deployment.relay.round_trips + 1)
-    first, last = (next(chunk.round_trip for chunk in requests if _sends(chunk, name)) for name in (FIRST_COUNTER, LAST_COUNTER))
+            state = read_state(connection, plan)
+        assert keeps_promise(state, plan) and not broken_rules(state), f"{kind}/{route} without a fault: {'; '.join(map(str, state))}"
+        assert not holding_locks, f"{kind}/{route} holds row locks after round trips {holding_locks}"
+        total = deployment.relay.round_trips
+    if kind in ("transactional", Phase.WORKER):
+        return range(1, total + 1)
+    first = next(chunk.round_trip for chunk in requests if _sends(chunk, FIRST_COUNTER))
+    last = total if kind == Phase.QUEUE else next(chunk.round_trip for chunk in requests if _sends(chunk, LAST_COUNTER))
     return range(first + 1, last + 1)
 
 
@@ -85,15 +103,24 @@ class _Trial:
                 self._stall_replication()
         # Behind a pooler the applier cannot tell a silent non-transactional statement from a slow one. Only this flag bounds that wait.
         unobservable = case.fault is Fault.STALE and case.route is Route.POOLED and not deployment.plan.steps[1].transactional
-        applier = deployment.start_applier(*(["--apply-timeout", "10s"] if unobservable else []))
-        self.result.injected = self._wait_for_point(applier)
-        if self.result.injected:
-            self._inject(applier)
-        self._released.set()
-        with closing(Application(deployment.connect, PAUSE_SECONDS + LEASE_SECONDS + _SLACK_SECONDS)) as application:
+        flags = ["--apply-timeout", "10s"] if unobservable and not deployment.plan.phase else []
+        with ExitStack() as stack:
+            if deployment.plan.phase:
+                teller = accounts.Teller(f"{case.seed} {case.name}")
+                application = stack.enter_context(closing(Application(deployment.connect, _PATIENCE_SECONDS, teller)))
+                wait_until("the application writes", lambda: application.writes)
+            applier = deployment.start_applier(*flags)
+            self.result.injected = self._wait_for_point(applier)
+            if self.result.injected:
+                self._inject(applier)
+            self._released.set()
+            if not deployment.plan.phase:  # earlier, it would make the applier wait for locks and shift the round trips
+                application = stack.enter_context(closing(Application(deployment.connect, _PATIENCE_SECONDS)))
             self._outlast_fault(applier, application)
             deployment.relay.resume()
             self._rerun()
+            if deployment.plan.phase in (Phase.QUEUE, Phase.WORKER):
+                self._finish_plan()
         if application.was_blocked:
             self._violate("the application stayed blocked")
 
@@ -108,7 +135,7 @@ class _Trial:
         self._last_answered = max(self._last_answered, chunk.round_trip if chunk.ends_reply else 0)
         if self._released.is_set():
             return
-        if case.fault is Fault.FAILOVER and case.loss is Loss.STEPS and _sends(chunk, FIRST_COUNTER):
+        if case.fault is Fault.FAILOVER and case.loss is Loss.STEPS and self._begins_loss(chunk):
             self._stall_replication()
         self._request_bytes += len(chunk.data) if chunk.is_request else 0
         if (
@@ -118,6 +145,11 @@ class _Trial:
         ):
             self._reached.set()
             self._released.wait()
+
+    def _begins_loss(self, chunk: Chunk) -> bool:
+        if self._deployment.plan.phase:
+            return chunk.is_request and chunk.round_trip >= self._case.first_lost_round_trip
+        return _sends(chunk, FIRST_COUNTER)
 
     def _stall_replication(self) -> None:
         standby = self._deployment.standby
@@ -149,6 +181,8 @@ class _Trial:
                 deployment.relay.silence()
             case Fault.FREEZE:
                 applier.popen.send_signal(signal.SIGSTOP)
+            case Fault.KILL:
+                applier.stop(signal.SIGKILL)
             case Fault.CRASH:
                 deployment.crash()
                 deployment.server.start()
@@ -161,7 +195,8 @@ class _Trial:
     def _outlast_fault(self, applier: Process, application: Application) -> None:
         """A silence lasts until the applier has ended, and a freeze or delay until its lease is over and the successor has ended."""
         held = self.result.injected and self._case.fault in (Fault.FREEZE, Fault.DELAY)
-        runs = {} if held else {"applier": applier}
+        killed = self.result.injected and self._case.fault is Fault.KILL
+        runs = {} if held or killed else {"applier": applier}
         if self.result.injected and self._case.has_successor:
             runs["successor"] = self._deployment.start_successor()
         lease_over = time.monotonic() + PAUSE_SECONDS + 2 * LEASE_SECONDS
@@ -197,6 +232,16 @@ class _Trial:
         self._wait_for_sessions()
         self._check_state()
 
+    def _finish_plan(self) -> None:
+        """Runs what the command under test leaves: the background backfill, and then the step that depends on it."""
+        for start in (self._deployment.start_worker, self._deployment.start_remaining_steps):
+            code = start().wait(_RUN_SECONDS)
+            state = self._check_state()
+            if code or not is_finished(state[:2]):
+                break
+        if code or not is_finished(state):
+            self._violate("the plan could not be finished", f"exit {code}; {'; '.join(map(str, state))}")
+
     def _wait_for_sessions(self) -> None:
         """Lets a request that was delivered late run to its end."""
         busy = (
@@ -230,12 +275,13 @@ class _Trial:
         state = self._check_state()
         # An asynchronous failover may lose a finished plan. The applier cannot know, unless it has talked to the new primary.
         excused = party == "applier" and self._finished_on_old_primary and self._last_answered <= self._round_trips_on_old_primary
-        if not is_finished(state) and not excused:
+        if not keeps_promise(state, self._deployment.plan) and not excused:
             self._violate("exit 0 was false", f"{party}; {'; '.join(map(str, state))}")
 
     def _has_last_step_run(self) -> bool:
+        plan = self._deployment.plan
         with self._deployment.connect() as connection:
-            return bool(connection.execute(self._deployment.plan.steps[-1].effects[0]).fetchall()[0][0])
+            return bool(connection.execute(plan.steps[plan.promised - 1].effects[0]).fetchall()[0][0])
 
     def _check_state(self) -> list[StepState]:
         with self._deployment.connect() as connection:
