@@ -73,6 +73,7 @@ foreach(module recovery released stages verification writes)
   e2e_python(e2e_cli_split_${module} tests.e2e.test_cli_split_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 endforeach()
 e2e_python(e2e_split_oracle tests.e2e.test_split_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
+e2e_python(e2e_backfill_oracle tests.e2e.test_backfill_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_applier_production tests.e2e.test_applier_production SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_fault_oracle tests.e2e.test_fault_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 # What docs/comparison.md says of others, and of us beside them (./dev compare): a leg of its own. Of us e2e_django_rounds says it every day.
