@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from figures import MS, Bench, Failed, ms
-from servers import Daemon, Postgres, Process, environment
+from servers import Daemon, Postgres, Process, run
 from stall_row import STALL_TABLES
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay and the pinned tools of the end-to-end tests
@@ -42,7 +42,7 @@ class Project:
     def migrate(self) -> int:
         """Returns the nanoseconds that it took."""
         began = time.monotonic_ns()
-        _run(*self.command)
+        run(*self.command)
         return time.monotonic_ns() - began
 
 
@@ -56,7 +56,7 @@ def distance(bench: Bench) -> None:
     ):
         ports = {**dict.fromkeys((*PEERS, SYZYGY), relay.port), SYZYGY_LOCAL: postgres.port}
         projects = {tool: _project(bench, daemon, postgres, tool, f"distance{n}", ports[tool]) for n, tool in enumerate(ports)}
-        _run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
+        run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
         samples: dict[str, dict[str, list[int]]] = {tool: {WAIT: [], MANY: [], NOTHING: []} for tool in projects}
         repetitions = 1 if bench.quick else 5
         for _ in range(repetitions):  # the tools take turns, so that noise is spread over them
@@ -79,7 +79,7 @@ def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, databa
     directory = daemon.root / database
     directory.mkdir()
     url, direct_url = (f"postgres://bench@127.0.0.1:{each}/{database}?sslmode=disable" for each in (port, postgres.port))
-    _run(postgres.bin / "psql", "-X", "-c", f"create database {database}", postgres.url)
+    run(postgres.bin / "psql", "-X", "-c", f"create database {database}", postgres.url)
     if tool == "golang-migrate":
         command = [Path(tools()) / "migrate", "-path", directory, "-database", url, "up"]
     elif tool == "dbmate":
@@ -91,7 +91,7 @@ def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, databa
     project.add("SELECT 1;\n")
     project.migrate()
     (daemon.root / "tables.sql").write_text(STALL_TABLES)
-    _run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", daemon.root / "tables.sql", direct_url)
+    run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", daemon.root / "tables.sql", direct_url)
     return project
 
 
@@ -118,7 +118,7 @@ def _longest_wait(bench: Bench, project: Project) -> int:
 
 def _check_applied(postgres: Postgres, project: Project, columns: int) -> None:
     query = "select count(*) from pg_attribute where attname ~ '^(extra|small)_[0-9]'"
-    found = int(_run(postgres.bin / "psql", "-X", "-A", "-t", "-c", query, project.direct_url))
+    found = int(run(postgres.bin / "psql", "-X", "-A", "-t", "-c", query, project.direct_url))
     if found != columns:
         raise Failed(f"{project.command[0]} added {found} of {columns} columns")
 
@@ -136,10 +136,3 @@ def _report(bench: Bench, medians: dict[str, dict[str, float]]) -> None:
     table = [f"| {ROUND_TRIP_MS} ms round trip | {WAIT} | {MANY} | {NOTHING} |", "|---|---|---|---|"]
     table += [f"| {tool} | {' | '.join(text(*cell) for cell in row.items())} |" for tool, row in medians.items()]
     bench.headline = "\n".join([bench.headline, "", *table]).lstrip()
-
-
-def _run(*command: object) -> str:
-    done = subprocess.run([str(word) for word in command], env=environment(), capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise Failed(f"{command[0]}: {done.stdout}{done.stderr}")
-    return done.stdout

@@ -1,4 +1,4 @@
-"""pgroll's migrations for the row "stall": the operations that its documentation has for these changes.
+"""pgroll's migrations for the rows "stall" and "backfill": the operations that its documentation has for these changes.
 
 It keeps the old and the new form of a table side by side: what changes a column copies it, and keeps both equal by triggers, until
 `complete` drops the old one, once nobody reads it any more. This application does, so only what takes nothing away is completed here.
@@ -9,6 +9,9 @@ from pathlib import Path
 
 OPERATIONS = {
     "a column": {"add_column": {"table": "orders", "column": {"name": "note", "type": "text", "nullable": True}}},
+    "a filled column": {
+        "add_column": {"table": "orders", "up": "amount * 100", "column": {"name": "cents", "type": "bigint", "nullable": True}}
+    },
     "a foreign key": {
         "create_constraint": {
             "name": "of_customer",
@@ -34,7 +37,7 @@ OPERATIONS = {
         }
     },
 }
-COMPLETED = ("a column", "an index")
+COMPLETED = ("a column", "a filled column", "an index")
 
 
 def preparation(program: str, url: str, directory: Path) -> "list[list[str]]":

@@ -7,7 +7,7 @@ REGEX selects rows by their name (--list shows them). Every row starts what it n
 PostgreSQL, and the programs beside this file, which measure; here it is only started, sampled and put together. State, etcd's
 data and the floor's file stand below one directory (--directory, by default a new one in the temporary directory), so that all
 of them wait for the same disk. --quick measures a tenth as often, to see that everything runs. --only selects among the lines of "stall",
-which takes half an hour in all: 'type change.*(psql|Syzygy)'.
+which takes half an hour in all, and of "backfill": 'type change.*(psql|Syzygy)', 'UUID'.
 """
 
 import argparse
@@ -24,6 +24,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import backfill_row
 import client_rows
 import distance_row
 import load_rows
@@ -47,6 +48,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "migrate": lambda: client_rows.migrate(bench),
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
+        "backfill": lambda: backfill_row.backfill(bench),
         "lint": lambda: client_rows.lint(bench),
         "idle": lambda: load_rows.idle(bench),
         "presences": lambda: load_rows.presences(bench),
@@ -86,7 +88,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("build", type=Path)
     parser.add_argument("regex", nargs="?", default="")
-    parser.add_argument("--only", metavar="REGEX", default="", help="of the row stall: which lines, beside those without a migration")
+    parser.add_argument("--only", metavar="REGEX", default="", help="measure only these lines of the rows stall and backfill")
     parser.add_argument("--json", metavar="FILE", help="write the raw figures, in nanoseconds")
     parser.add_argument("--directory", type=Path, help="where state is kept while it runs: the disk that is measured")
     parser.add_argument("--quick", action="store_true", help="a tenth of the samples")

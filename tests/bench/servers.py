@@ -37,6 +37,14 @@ def environment() -> dict[str, str]:
     return {k: v for k, v in os.environ.items() if not k.startswith(("SYZYGY_", "PG"))} | {"LC_ALL": "C"}
 
 
+def run(*command: object) -> str:
+    """Returns the output. Raises Failed if the command fails."""
+    done = subprocess.run([str(word) for word in command], env=environment(), capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failed(f"{command[0]}: {done.stdout}{done.stderr}")
+    return done.stdout
+
+
 class Process:
     """A child that is ended when its with-block is."""
 

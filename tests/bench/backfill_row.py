@@ -1,0 +1,177 @@
+"""A backfill under load: Syzygy's directive beside no migration, a plain UPDATE and pgroll.
+
+Each measurement fills a column in a fresh copy of one table, and then checks that every row was filled.
+"""
+
+import json
+import re
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+import pgroll_peer
+from figures import MS, Bench, Failed, ms
+from servers import Daemon, Postgres, Process, run
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tools of the end-to-end tests
+
+QUERIES_PER_SECOND = 300
+IDLE_SECONDS = 10
+UPDATE = "UPDATE orders SET cents = amount * 100 WHERE cents IS NULL;\n"
+NOTHING, PLAIN, PGROLL, SYZYGY = "no migration", "plain UPDATE", "pgroll", "**Syzygy**"
+# The goals.
+EXTRA_WAIT = 20 * MS
+TIMES_PLAIN = 2
+TOLERANCE = 1.25  # for "constant" memory and "linear" time
+
+
+@dataclass(frozen=True)
+class Table:
+    name: str
+    rows: int
+    key: str
+    tools: tuple[str, ...]
+
+    def setup(self) -> list[str]:
+        """The application finds its rows by `id`, so a table with a UUID key has a second index."""
+        uuid = ", md5(n::text)::uuid AS key" if self.key == "key" else ""
+        columns = f"n::bigint AS id, (n % 10000)::bigint AS customer_id, (n % 1000)::numeric AS amount{uuid}"
+        return [
+            f"CREATE TABLE orders AS SELECT {columns} FROM generate_series(1, {self.rows}) n",
+            f"ALTER TABLE orders ADD PRIMARY KEY ({self.key})",
+            *(["CREATE INDEX ON orders (id)"] if uuid else []),
+            "VACUUM ANALYZE orders",
+        ]
+
+
+INTEGER = Table("integer key", 1_000_000, "id", (NOTHING, PLAIN, SYZYGY, PGROLL))
+UUID = Table("UUID key", 1_000_000, "key", (PLAIN, SYZYGY))
+LARGE = Table("ten million rows", 10_000_000, "id", (SYZYGY,))
+
+
+@dataclass(frozen=True)
+class Figures:
+    took: int
+    peak_memory: int  # bytes, of the tool
+    waits: list[int]
+
+
+def backfill(bench: Bench) -> None:
+    results: dict[tuple[Table, str], Figures] = {}
+    with Daemon(bench, "backfill") as daemon, Postgres(bench) as postgres:
+        for number, table in enumerate((INTEGER,) if bench.quick else (INTEGER, UUID, LARGE)):
+            tools = [tool for tool in table.tools if re.search(bench.only, f"{table.name}: {tool}")]
+            if PGROLL in tools and not _install_pgroll(bench):
+                tools.remove(PGROLL)
+            if not tools:
+                continue
+            _psql(postgres, "postgres", f"CREATE DATABASE table{number}")
+            _psql(postgres, f"table{number}", *table.setup())
+            for tool in tools:
+                database = f"backfill{len(results)}"
+                _psql(postgres, "postgres", f"CREATE DATABASE {database} TEMPLATE table{number} STRATEGY file_copy")
+                results[table, tool] = _measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, tool))
+                filled = "SELECT count(cents) FROM orders"
+                if tool != NOTHING and int(_psql(postgres, database, filled)) != table.rows:
+                    raise Failed(f"{tool} did not fill every row")
+                _psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
+                _report(bench, table, tool, results)
+    bench.raw["backfill"] = {f"{table.name}: {tool}": asdict(figures) for (table, tool), figures in results.items()}
+
+
+def _install_pgroll(bench: Bench) -> bool:
+    """The other lines do not need it."""
+    from tests.e2e.support.tools import InstallError, pgroll
+
+    try:
+        pgroll()
+    except InstallError as error:
+        print(error, file=sys.stderr)
+        bench.line(f"backfill: {PGROLL}", "not measured", "could not be installed")
+        return False
+    return True
+
+
+def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, tool: str) -> list[object]:
+    """Returns the command to measure."""
+    url, directory = _url(postgres, database), daemon.root / database
+    directory.mkdir()
+    if tool == PGROLL:  # it fills a column only while adding it
+        from tests.e2e.support.tools import pgroll
+
+        for command in pgroll_peer.preparation(pgroll(), url, directory):
+            run(*command)
+        return [*pgroll_peer.migration(pgroll(), url, directory, "a filled column")]
+    _psql(postgres, database, "ALTER TABLE orders ADD COLUMN cents bigint")
+    file = directory / "0001_cents.sql"
+    file.write_text(f"-- syzygy:backfill\n{UPDATE}")
+    party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
+    return {
+        NOTHING: ["sleep", IDLE_SECONDS],
+        PLAIN: [postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", file, url],
+        SYZYGY: [bench.build / "client/cli/syzygy", "migrate", *party, "--database", url, "--dir", directory],
+    }[tool]
+
+
+def _measure(bench: Bench, postgres: Postgres, database: str, command: list[object]) -> Figures:
+    _psql(postgres, database, "CHECKPOINT")
+    log = bench.directory / "backfill.log"
+    application = (bench.program("stall_bench"), _url(postgres, database), QUERIES_PER_SECOND, 0)
+    with Process(*application, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as load, open(log, "w") as output:
+        if load.line() != "ready":
+            raise Failed("stall_bench failed")
+        began, peak_memory = time.monotonic_ns(), 0
+        with Process(*command, stdout=output, stderr=output) as tool:
+            while tool.child.poll() is None:
+                peak_memory = _peak_memory(tool.pid) or peak_memory
+                with suppress(subprocess.TimeoutExpired):
+                    tool.child.wait(0.05)
+        took = time.monotonic_ns() - began
+        if tool.child.returncode != 0:
+            raise Failed(f"{command[0]}: {log.read_text()}")
+        load.child.stdin.close()
+        return Figures(took, peak_memory, json.loads(load.line())["waits"])
+
+
+def _peak_memory(pid: int) -> int:
+    """0 once the process has ended. getrusage() would include what Python used before exec."""
+    found = re.search(r"VmHWM:\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())
+    return int(found.group(1)) * 1024 if found else 0
+
+
+def _report(bench: Bench, table: Table, tool: str, results: dict[tuple[Table, str], Figures]) -> None:
+    """A goal is judged if the line that it refers to was measured."""
+    name, figures = f"backfill, {table.name}: {tool}", results[table, tool]
+    took = f"took {figures.took / 1e9:.1f} s"
+    if table is LARGE:  # the application uses only the first million rows, so its waits say little here
+        bench.line(name, took, f"peak memory {figures.peak_memory / 1e6:.1f} MB")
+        if small := results.get((INTEGER, SYZYGY)):
+            _ratio(bench, f"{name}, time against a million", figures.took / small.took, TOLERANCE * LARGE.rows / INTEGER.rows)
+            _ratio(bench, f"{name}, memory against a million", figures.peak_memory / small.peak_memory, TOLERANCE)
+        return
+    longest = max(figures.waits)
+    share = sum(wait > 50 * MS for wait in figures.waits) / len(figures.waits)
+    cells = (name, f"longest wait {ms(longest)}", f"{share:.1%} over 50 ms; {took}")
+    if tool == SYZYGY and (idle := results.get((INTEGER, NOTHING))):
+        limit = max(idle.waits) + EXTRA_WAIT
+        bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
+    else:
+        bench.line(*cells)
+    if tool == SYZYGY and (plain := results.get((table, PLAIN))):
+        _ratio(bench, f"{name}, time against the {PLAIN}", figures.took / plain.took, TIMES_PLAIN if table is INTEGER else None)
+
+
+def _ratio(bench: Bench, name: str, ratio: float, limit: float | None) -> None:
+    bench.line(name, f"{ratio:.2f} times", "", f"≤ {limit:g} times" if limit else "", ratio <= limit if limit else None)
+
+
+def _url(postgres: Postgres, database: str) -> str:
+    return f"{postgres.url.rsplit('/', 1)[0]}/{database}?sslmode=disable"
+
+
+def _psql(postgres: Postgres, database: str, *statements: str) -> str:
+    commands = [word for statement in statements for word in ("-c", statement)]
+    return run(postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, _url(postgres, database))
