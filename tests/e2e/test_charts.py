@@ -6,6 +6,7 @@ Run by ctest (e2e_charts) through in_venv.py. $SYZYGYD and $SYZYGY name the bina
 import base64
 import os
 import re
+import signal
 import sqlite3
 import unittest
 from contextlib import closing
@@ -28,6 +29,7 @@ REGIONS = ("eu-west", "us-east", "ap-south")
 DIGEST = "sha256:" + "ab" * 32
 
 SHARED = "store.kind=shared,store.address=postgresql://db/syzygy,replicas=3"
+ONLY_BACKFILL = "syzygy.backfill.enabled=true,syzygy.preDeploy.enabled=false,syzygy.postDeploy.enabled=false"
 DAEMONS = {
     "embedded": "",
     "shared": SHARED,
@@ -55,6 +57,11 @@ def command_of(manifests: List[Manifest], kind: str) -> List[str]:
     """The syzygy command of a Job or CronJob, without the script that starts it."""
     command: List[str] = pod_of(of_kind(manifests, kind))["containers"][0]["command"]
     return command[command.index("syzygy") :]
+
+
+def backfill_of(manifests: List[Manifest]) -> Manifest:
+    (found,) = [manifest for manifest in manifests if "-backfill-" in manifest["metadata"]["name"]]
+    return found
 
 
 def release_of(manifests: List[Manifest]) -> str:
@@ -116,6 +123,9 @@ class RenderedTest(unittest.TestCase):
             "syzygy.migrations.image=": "syzygy.migrations.image",
             "syzygy.postDeploy.hold=2 hours": "hold",
             "syzygy.jobs.toleration=a": "toleration",
+            "syzygy.backfill.enabled=true,syzygy.backfill.runFor=0": "syzygy.backfill.runFor",
+            "syzygy.backfill.duration=1h": "duration",
+            f"{ONLY_BACKFILL},syzygy.database.secret=": "syzygy.database.secret",
         }.items():
             with self.subTest(values), self.assertRaisesRegex(ValueError, re.escape(words)):
                 charts.text("orders", "example", values)
@@ -149,6 +159,22 @@ class RenderedTest(unittest.TestCase):
         self.assertNotEqual(first[1], names("image=orders:1,syzygy.target=billing")[1])
         for name in first:
             self.assertLessEqual(len(name), 52, "of a CronJob")
+
+    def test_the_backfill_cron_job_is_optional(self) -> None:
+        default = charts.render("o" * 53, "example")
+        self.assertEqual(charts.render("o" * 53, "example", "syzygy.backfill=null"), default, "as with the reused values of 0.1.0")
+        settings = "syzygy.backfill.enabled=true,syzygy.backfill.runFor=1h30m,syzygy.backfill.args={--max-lag=10s}"
+        manifests = charts.render("o" * 53, "example", settings)
+        cron_job = backfill_of(manifests)
+        self.assertEqual([manifest for manifest in manifests if manifest != cron_job], default)
+        self.valid([cron_job])
+        command = command_of([cron_job], "CronJob")
+        self.assertEqual(command[:3] + command[-2:], ["syzygy", "backfill", "run", "--for=5400s", "--max-lag=10s"])
+        self.assertLessEqual(flags_in(" ".join(command)), flags_in(help_of(os.environ["SYZYGY"], "backfill", "run")))
+        self.assertGreater(cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"], 5400)
+        name = cron_job["metadata"]["name"]
+        self.assertLessEqual(len(name), 52)
+        self.assertEqual(backfill_of(charts.render("o" * 53, "example", f"{settings},image=orders:2"))["metadata"]["name"], name)
 
     def test_a_moving_tag_is_refused_unless_the_release_is_named(self) -> None:
         for image in ("orders", "orders:latest", "registry.example.com:5000/orders"):
@@ -391,6 +417,44 @@ class PlayedTest(unittest.TestCase):
         self.regions[0].upgrade("v1", files, "syzygy.migrations.path=/app/db/sql")
         with postgres.connect("postgres") as database:
             self.assertEqual(database.execute("SELECT schemaname FROM pg_tables WHERE tablename = 't'").fetchall(), [("shop",)])
+
+    def test_a_hotfix_ships_while_the_cron_job_backfills(self) -> None:
+        eu, postgres = self.regions[0], self.on_postgres()
+        files = {"migrations/0001_users.sql": "CREATE TABLE users (id int PRIMARY KEY, n int DEFAULT 0);"}
+        eu.render("v1", files)
+        self.assertEqual(eu.job("Job").wait(BOUND), 0)
+        with postgres.connect("postgres") as database:
+
+            def counts() -> List[object]:
+                return [n for (n,) in database.execute("SELECT DISTINCT n FROM users ORDER BY n")]
+
+            database.execute("INSERT INTO users SELECT generate_series(1, 100)")
+            files["migrations/0002_count.sql"] = "-- syzygy:stage pre_deploy\n-- syzygy:backfill background\nUPDATE users SET n = n + 1;"
+            eu.render("v2", files)
+            self.assertEqual(eu.job("Job").wait(BOUND), 0)
+            self.assertEqual(counts(), [0])
+
+            with postgres.connect("postgres") as application, application.transaction():
+                application.execute("SELECT FROM users WHERE id = 100 FOR UPDATE")  # keeps the backfill from finishing
+                eu.render("v2", files, ONLY_BACKFILL)
+                pod = eu.pod("CronJob")
+                worker = pod.start()
+                wait_until("the backfill is under way", lambda: counts() == [0, 1] or not worker.running())
+                files["migrations/0003_hotfix.sql"] = "CREATE TABLE hotfix (id int);"
+                eu.render("v3", files)
+                hotfix = eu.job("Job")
+                self.assertEqual(hotfix.wait(BOUND), 0, hotfix.output())
+                self.assertIn("applied 0003_hotfix", hotfix.output())
+                self.assertTrue(worker.running(), worker.output())
+                pod.begin_deletion()
+                self.assertEqual(worker.wait(BOUND), 128 + signal.SIGTERM, worker.output())
+                self.assertEqual(counts(), [0, 1])
+
+            eu.render("v3", files, ONLY_BACKFILL)
+            for _ in range(2):  # the second run finds nothing queued
+                worker = eu.job("CronJob")
+                self.assertEqual(worker.wait(BOUND), 0, worker.output())
+                self.assertEqual(counts(), [1])
 
     def test_a_deleted_pod_finishes_its_migration(self) -> None:
         eu, postgres = self.regions[0], self.on_postgres()

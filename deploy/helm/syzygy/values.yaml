@@ -48,6 +48,12 @@ postDeploy:
     enabled: true # vote only when this cluster's rollout is complete
     selector: "" # a label selector that limits the check, if other applications in the namespace use the same image repository
     createRole: true # false: grant the Jobs' service account `list` on pods, deployments, statefulsets and daemonsets yourself
+backfill: # a CronJob that works on the migrations marked `-- syzygy:backfill background`
+  enabled: false
+  schedule: "*/10 * * * *" # a run is skipped while the previous one is still working
+  runFor: 50m # how long one run works; the next run continues
+  args: [] # additional flags for syzygy backfill run, for example [--max-lag=10s]
+  annotations: {} # of the CronJob
 wait:
   enabled: true
   timeout: 30m
@@ -65,9 +71,9 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# For the pods of the pre-deploy Job and the post-deploy CronJob.
+# For the pods of the pre-deploy Job and the CronJobs.
 jobs:
-  # An existing service account. Default: the namespace's default account for the Job, and a new account for the CronJob.
+  # An existing service account. Default: the namespace's default account, and a new account for the post-deploy CronJob.
   serviceAccountName: ""
   # How long a migration may continue after its pod is deleted by an upgrade or a node drain.
   terminationGracePeriodSeconds: 86400

@@ -1,8 +1,8 @@
-{{- /* The pre-deploy Job and the post-deploy CronJob. They can be applied before or after the application's workloads. */ -}}
+{{- /* The pre-deploy Job and the CronJobs. They can be applied before or after the application's workloads. */ -}}
 {{- define "syzygy.jobs" -}}
 {{- include "syzygy.check" . -}}
 {{- $s := .Values.syzygy -}}
-{{- if and (or $s.preDeploy.enabled $s.postDeploy.enabled) (not $s.database.secret) -}}
+{{- if and (or $s.preDeploy.enabled $s.postDeploy.enabled ($s.backfill).enabled) (not $s.database.secret) -}}
 {{- fail "syzygy.database.secret is missing: set it to the name of the secret with the database URL" -}}
 {{- end -}}
 {{- if $s.preDeploy.enabled }}
@@ -11,6 +11,10 @@
 {{- if $s.postDeploy.enabled }}
 ---
 {{ include "syzygy.postDeploy" . }}
+{{- end }}
+{{- if ($s.backfill).enabled }}
+---
+{{ include "syzygy.backfill" . }}
 {{- end }}
 {{- end -}}
 
@@ -31,11 +35,18 @@ annotations:
 {{- end }}
 {{- end -}}
 
+{{- /* A list: the context, the purpose. The same for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
+{{- define "syzygy.cronJobName" -}}
+{{- $context := index . 0 -}}
+{{- $hash := list $context.Release.Name $context.Chart.Name $context.Values.syzygy.target $context.Values.syzygy.party | toJson | sha256sum | trunc 10 -}}
+{{- printf "%s-%s-%s" ($context.Release.Name | trunc 24 | trimSuffix "-") (index . 1) $hash -}}
+{{- end -}}
+
 {{- define "syzygy.preDeploy" -}}
 {{- $s := .Values.syzygy -}}
 {{- /* The first cluster applies the migrations without waiting for the others. */ -}}
 {{- $args := concat (list "--pre-deploy" "--quorum=1") ($s.preDeploy.args | default list) -}}
-{{- $pod := include "syzygy.migratePod" (dict "context" . "args" $args "account" $s.jobs.serviceAccountName) -}}
+{{- $pod := include "syzygy.migratePod" (dict "context" . "args" $args "account" $s.jobs.serviceAccountName "delayStop" true) -}}
 {{- $name := printf "%s-migrate-%s" (.Release.Name | trunc 24 | trimSuffix "-") ($pod | sha256sum | trunc 10) -}}
 apiVersion: batch/v1
 kind: Job
@@ -59,9 +70,7 @@ spec:
 
 {{- define "syzygy.postDeploy" -}}
 {{- $s := .Values.syzygy -}}
-{{- /* The same name for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
-{{- $hash := list .Release.Name .Chart.Name $s.target $s.party | toJson | sha256sum | trunc 10 -}}
-{{- $name := printf "%s-after-%s" (.Release.Name | trunc 24 | trimSuffix "-") $hash -}}
+{{- $name := include "syzygy.cronJobName" (list . "after") -}}
 {{- $args := list "--post-deploy" "--vote" "--unattended" -}}
 {{- if $s.expect -}}
 {{- $parties := join "," $s.expect -}}
@@ -131,7 +140,33 @@ spec:
         {{- include "syzygy.migratePod" (dict "context" . "args" $args "account" $account "waitSeconds" $wait) | nindent 8 }}
 {{- end -}}
 
-{{- /* The pod that runs syzygy migrate. A dict: context, args, account and, only for the post-deploy pod, waitSeconds. */ -}}
+{{- define "syzygy.backfill" -}}
+{{- $s := .Values.syzygy -}}
+{{- $seconds := include "syzygy.seconds" $s.backfill.runFor | atoi -}}
+{{- if lt $seconds 1 -}}
+{{- fail "syzygy.backfill.runFor must be at least 1s: set it to how long one run may work, for example 50m" -}}
+{{- end -}}
+{{- $args := concat (list (printf "--for=%ds" $seconds)) ($s.backfill.args | default list) -}}
+# Works on the queued background backfills. Each batch commits its cursor, so the pod can be stopped at any time.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "syzygy.metadata" (list . (include "syzygy.cronJobName" (list . "backfill")) $s.backfill.annotations) | nindent 2 }}
+spec:
+  schedule: {{ $s.backfill.schedule | quote }}
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      # Removes a pod that never starts, which would block all later runs.
+      activeDeadlineSeconds: {{ add $seconds 600 }}
+      template:
+        {{- include "syzygy.migratePod" (dict "context" . "command" (list "backfill" "run") "args" $args "account" $s.jobs.serviceAccountName) | nindent 8 }}
+{{- end -}}
+
+{{- /* The pod of a Job. A dict: context, command (default: migrate), args, account, and delayStop (pre-deploy) or waitSeconds (post-deploy). */ -}}
 {{- define "syzygy.migratePod" -}}
 {{- $context := .context -}}
 {{- $s := $context.Values.syzygy -}}
@@ -181,12 +216,12 @@ spec:
         - post-deploy
         {{- end }}
         - syzygy
-        - migrate
+        {{- .command | default (list "migrate") | toYaml | nindent 8 }}
         - {{ print "--dir=" (include "syzygy.directory" $context) | quote }}
         {{- range .args }}
         - {{ . | quote }}
         {{- end }}
-      {{- if not .waitSeconds }}
+      {{- if .delayStop }}
       # An upgrade deletes this Job. The hook delays SIGTERM until the migration ends, leaving the last minute for a rollback.
       lifecycle:
         preStop:
