@@ -1,12 +1,13 @@
 """A headless Chromium, driven through chromedriver over plain HTTP: no more of WebDriver than the tests need."""
 
+import base64
 import json
 import os
 import re
 import signal
 import urllib.error
 import urllib.request
-from typing import Any, Dict, List, Optional
+from typing import Any, Callable, Dict, List, Optional
 
 from ..support.processes import Process, ScratchDirectory, wait_until
 
@@ -21,6 +22,7 @@ class Browser:
         env = {**os.environ, "HOME": path, "XDG_CONFIG_HOME": path, "XDG_CACHE_HOME": path, "TMPDIR": path}
         self._driver = Process(["chromedriver", "--port=0"], os.path.join(path, "chromedriver.log"), env=env)
         self._session: Optional[str] = None
+        self.on_text: Callable[[], None] = lambda: None  # called after each successful wait_text()
         try:
             started = wait_until("chromedriver listens", self._port)
             self._url = f"http://127.0.0.1:{started}"
@@ -114,14 +116,13 @@ class Browser:
             wait_until(f"{selector} says {text!r}", lambda: text in self.text(selector))
         except AssertionError as error:
             raise AssertionError(f"{error}; it says {self.text(selector)!r}, the page {self.text('body')!r}") from None
+        self.on_text()
 
     def complaints(self) -> List[str]:
         """Errors and violations of the page's policy, since the last call."""
         return [entry["message"] for entry in self._in_session("POST", "/se/log", {"type": "browser"}) if entry["level"] == "SEVERE"]
 
     def screenshot(self, path: str) -> None:
-        import base64
-
         with open(path, "wb") as file:
             file.write(base64.b64decode(self._in_session("GET", "/screenshot")))
 

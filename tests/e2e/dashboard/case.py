@@ -1,7 +1,9 @@
-"""One browser and one daemon for all tests of a class."""
+"""One browser and one daemon for all tests of a class. With SYZYGY_SCREENSHOTS=DIR, each state that a test waits for is saved there."""
 
 import os
+import re
 import unittest
+from typing import Set
 
 from ..support.daemon import Daemon
 from .api import Api
@@ -21,7 +23,18 @@ class DashboardCase(unittest.TestCase):
         cls.addClassCleanup(cls.daemon.close)
         cls.api = Api(cls.daemon.url)
 
+    def setUp(self) -> None:
+        self._pages: Set[str] = set()
+        self.browser.on_text = self.save_screenshot
+
     def tearDown(self) -> None:
+        self.save_screenshot()
+
+    def save_screenshot(self) -> None:
         folder = os.environ.get("SYZYGY_SCREENSHOTS")
-        if folder:
-            self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.png"))
+        if not folder:
+            return
+        page = re.sub(r"\d+", "", self.browser.text("main, dialog[open], .banner, #sign-in"))  # clocks keep running
+        if page not in self._pages:
+            self._pages.add(page)
+            self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.{len(self._pages)}.png"))

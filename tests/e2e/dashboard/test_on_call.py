@@ -23,6 +23,7 @@ class OnCall(DashboardCase):
             cls.api.join(f"many-{i:03}", "eu", ["0001"], {"parties": 2}, lease="300s")
 
     def setUp(self) -> None:
+        super().setUp()
         self.browser.screen(1280, 900)
         self.browser.complaints()
 
