@@ -137,7 +137,8 @@ Cause failed(const round::Record& record, const round::Round& r) {
   if (!r.outcome) return out;
   out.step = r.outcome->failed_step.value;
   if (!out.step.empty()) out.text += " at step " + step_called(record, r, r.outcome->failed_step);
-  out.text = with_stop(out.text + ": " + first_line(r.outcome->message));
+  out.text =
+      with_stop(out.text + ": " + first_line(r.outcome->message)) + " Fix the cause and run the pipelines again.";
   return out;
 }
 

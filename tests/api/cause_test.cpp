@@ -216,7 +216,8 @@ TEST(Cause, AFailureStaysAndNamesWhoRanIt) {
   for (const char* party : {"eu-west", "us-east", "ap-south"}) p.join(party);
   p.applied(round::RunResult::kFailed, "0042_x.sql:3: relation \"y\" does not exist\nmore of it");
   const std::string said =
-      "Failed in ap-south (host host-ap-south) at step 0042: 0042_x.sql:3: relation \"y\" does not exist.";
+      "Failed in ap-south (host host-ap-south) at step 0042: 0042_x.sql:3: relation \"y\" does not exist. "
+      "Fix the cause and run the pipelines again.";
   EXPECT_EQ(p.cause().text, said);
   p.later(11min);
   EXPECT_TRUE(p.record.rounds.empty());
