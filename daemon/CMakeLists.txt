@@ -14,7 +14,7 @@ syzygy_library(syzygy_daemon_config ${CMAKE_CURRENT_BINARY_DIR}/build.cpp config
 target_link_libraries(syzygy_daemon_config PUBLIC syzygy_access syzygy_notify syzygy_round syzygy_listen syzygy_store
   PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus gRPC::grpc++ SQLite::SQLite3 Boost::headers fmt::fmt)
 
-syzygy_library(syzygy_daemon audit_log.cpp file_update.cpp log.cpp metrics.cpp notify.cpp
+syzygy_library(syzygy_daemon activity_log.cpp audit_log.cpp file_update.cpp log.cpp metrics.cpp notify.cpp
   round_log.cpp run.cpp store_command.cpp target_gauges.cpp token_command.cpp)
 target_link_libraries(syzygy_daemon PUBLIC syzygy_daemon_config syzygy_grpc syzygy_http syzygy_engine syzygy_store prometheus-cpp::core
   PRIVATE spdlog::spdlog SQLite::SQLite3 Boost::headers Boost::json fmt::fmt)

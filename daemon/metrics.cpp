@@ -2,7 +2,9 @@
 
 #include <prometheus/metric_family.h>
 
+#include <algorithm>
 #include <chrono>
+#include <limits>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,14 +14,39 @@
 namespace syzygy::daemon {
 namespace {
 
+struct ActivityTotals {
+  std::size_t unfinished = 0;
+  std::size_t failed = 0;
+  std::size_t held_targets = 0;
+  Duration longest_without_worker{0};
+};
+
+ActivityTotals activity_totals(const api::ActivityKeeper& keeper) {
+  const api::ActivityPage page =
+      keeper.list("", std::numeric_limits<std::size_t>::max(), [](const std::string&) { return true; });
+  ActivityTotals totals;
+  for (const api::ActivityPage::Target& target : page.targets) {
+    if (!target.record.holds.empty()) ++totals.held_targets;
+    for (const auto& entry : target.record.backfills) {
+      if (!entry.value.background || entry.value.finished()) continue;
+      ++totals.unfinished;
+      if (entry.value.state == activity::State::kFailed) ++totals.failed;
+      if (entry.value.state != activity::State::kQueued) continue;
+      totals.longest_without_worker = std::max(totals.longest_without_worker, page.now - entry.since);
+    }
+  }
+  return totals;
+}
+
 class Metrics final : public prometheus::Collectable {
  public:
   Metrics(const transport::GrpcServer& grpc, std::shared_ptr<const transport::Connections> connections,
-          const TargetGauges& targets, const std::atomic<std::int64_t>& certificate_ends_at,
-          const notify::Notifier& notifier)
+          const TargetGauges& targets, const api::ActivityKeeper& keeper,
+          const std::atomic<std::int64_t>& certificate_ends_at, const notify::Notifier& notifier)
       : grpc_(grpc),
         connections_(std::move(connections)),
         targets_(targets),
+        keeper_(keeper),
         certificate_ends_at_(certificate_ends_at),
         notifier_(notifier) {}
 
@@ -63,6 +90,17 @@ class Metrics final : public prometheus::Collectable {
         MetricType::Gauge, static_cast<double>(totals.rejected_regions));
     add("syzygy_silent_instances", "Instances that stopped reporting and may still be running.", MetricType::Gauge,
         static_cast<double>(totals.silent_instances));
+    const ActivityTotals reported = activity_totals(keeper_);
+    add("syzygy_unfinished_backfills", "Background backfills that are queued, running, paused or failed.",
+        MetricType::Gauge, static_cast<double>(reported.unfinished));
+    add("syzygy_failed_backfills", "Background backfills that have failed.", MetricType::Gauge,
+        static_cast<double>(reported.failed));
+    add("syzygy_oldest_backfill_without_worker_seconds",
+        "Longest time that a background backfill has had no worker, excluding pauses; 0 if there is none.",
+        MetricType::Gauge, std::chrono::duration<double>(reported.longest_without_worker).count());
+    add("syzygy_targets_held_by_usage",
+        "Targets with a migration that --unused-for holds, or held within the last hour.", MetricType::Gauge,
+        static_cast<double>(reported.held_targets));
     add("syzygy_notifications_sent_total", "Notifications delivered.", MetricType::Counter,
         static_cast<double>(notifier_.sent()));
     add("syzygy_notifications_failed_total", "Notifications that could not be delivered; see the log.",
@@ -80,6 +118,7 @@ class Metrics final : public prometheus::Collectable {
   const transport::GrpcServer& grpc_;
   std::shared_ptr<const transport::Connections> connections_;
   const TargetGauges& targets_;
+  const api::ActivityKeeper& keeper_;
   const std::atomic<std::int64_t>& certificate_ends_at_;
   const notify::Notifier& notifier_;
 };
@@ -88,10 +127,10 @@ class Metrics final : public prometheus::Collectable {
 
 std::shared_ptr<prometheus::Collectable> make_metrics(const transport::GrpcServer& grpc,
                                                       std::shared_ptr<const transport::Connections> connections,
-                                                      const TargetGauges& targets,
+                                                      const TargetGauges& targets, const api::ActivityKeeper& keeper,
                                                       const std::atomic<std::int64_t>& certificate_ends_at,
                                                       const notify::Notifier& notifier) {
-  return std::make_shared<Metrics>(grpc, std::move(connections), targets, certificate_ends_at, notifier);
+  return std::make_shared<Metrics>(grpc, std::move(connections), targets, keeper, certificate_ends_at, notifier);
 }
 
 }  // namespace syzygy::daemon

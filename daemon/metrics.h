@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "api/activity_keeper.h"
 #include "daemon/target_gauges.h"
 #include "notify/notifier.h"
 #include "transport/connections.h"
@@ -18,7 +19,7 @@ namespace syzygy::daemon {
 // no certificate.
 std::shared_ptr<prometheus::Collectable> make_metrics(const transport::GrpcServer& grpc,
                                                       std::shared_ptr<const transport::Connections> connections,
-                                                      const TargetGauges& targets,
+                                                      const TargetGauges& targets, const api::ActivityKeeper& keeper,
                                                       const std::atomic<std::int64_t>& certificate_ends_at,
                                                       const notify::Notifier& notifier);
 

@@ -23,6 +23,7 @@
 #include "address/address.h"
 #include "api/service.h"
 #include "base/name.h"
+#include "daemon/activity_log.h"
 #include "daemon/audit_log.h"
 #include "daemon/build.h"
 #include "daemon/log.h"
@@ -134,12 +135,15 @@ class Daemon {
     engine_ = engine::make_engine(*store_, std::move(options));
     if (auto ok = engine_->start(); !ok) return ok;
     audit_ = std::make_unique<AuditLog>(*store_);
-    service_ = std::make_unique<api::Service>(*engine_, audit_.get());
     notifier_ = std::make_unique<notify::Notifier>(
         *store_, config_.receivers,
         [](const std::string& text, const std::string& receiver, const std::string& notification) {
           log::warning(text, {{"receiver", receiver}, {"news", notification}});
         });
+    activity_ = std::make_unique<ActivityLog>(
+        *store_, config_.poll,
+        [this](const std::string& target, const api::ActivityRecord& record) { notifier_->see(target, record); });
+    service_ = std::make_unique<api::Service>(*engine_, audit_.get(), activity_.get());
     if (auto watching = engine_->watch_all("", [this](const engine::Update& update) {
           round_log_.see(update);
           gauges_.see(*update.state);
@@ -160,7 +164,7 @@ class Daemon {
     web.token = config_.token;
     web.allowed_hosts = config_.allowed_hosts;
     web.connections = connections_;
-    web.collectables = {make_metrics(*grpc_, connections_, gauges_, certificate_ends_at_, *notifier_)};
+    web.collectables = {make_metrics(*grpc_, connections_, gauges_, *activity_, certificate_ends_at_, *notifier_)};
     web.log = [](const std::string& text) { log::info(text, {{"part", "http"}}); };
     auto served = http::Server::start(*service_, std::move(web));
     if (!served) return std::unexpected(std::move(served.error()));
@@ -274,10 +278,12 @@ class Daemon {
     watching_.reset();
     if (engine_) engine_->stop();  // rejects commands, drains the lanes, joins its threads
     if (audit_) audit_->stop();    // writes the queued entries
-    http_.reset();                 // no callback can reach a transport any more
+    if (activity_) activity_->stop();
+    http_.reset();  // no callback can reach a transport any more
     grpc_.reset();
     service_.reset();
     engine_.reset();
+    activity_.reset();
     notifier_.reset();
     audit_.reset();
     store_.reset();  // releases the directory for the next daemon
@@ -344,6 +350,7 @@ class Daemon {
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<api::Service> service_;
   std::unique_ptr<notify::Notifier> notifier_;
+  std::unique_ptr<ActivityLog> activity_;
   RoundLog round_log_;
   TargetGauges gauges_;
   engine::SubscriptionPtr watching_;

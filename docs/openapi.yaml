@@ -1,4 +1,4 @@
-# The HTTP API. The messages are those of proto/syzygy/v1/syzygy.proto in Protobuf's JSON mapping: output is
+# The HTTP API. The messages are those of proto/syzygy/v1 in Protobuf's JSON mapping: output is
 # lowerCamelCase, input may use either spelling, 64-bit numbers are strings, durations look like "1.5s", and default
 # values are omitted.
 # tests/transport checks this file against the routes and the proto. Keep it in block style, with two spaces per level.
@@ -412,6 +412,45 @@ paths:
                 $ref: "#/components/schemas/CheckReleaseResponse"
         default:
           $ref: "#/components/responses/Problem"
+  /v1/targets/{target}/activity:
+    post:
+      operationId: ReportActivity
+      tags: [targets]
+      description: "Reports backfills, or a migration that --unused-for holds. Only displayed. Idempotent; a process that works or waits repeats it at least every 30 s."
+      parameters:
+        - $ref: "#/components/parameters/target"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ReportActivityRequest"
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ReportActivityResponse"
+        default:
+          $ref: "#/components/responses/Problem"
+  /v1/activity:
+    get:
+      operationId: ListActivity
+      tags: [targets]
+      description: "Lists the targets that have backfills or holds, by name and in pages. A report to another daemon can take a few seconds to appear."
+      parameters:
+        - $ref: "#/components/parameters/onlyTarget"
+        - $ref: "#/components/parameters/pageToken"
+        - $ref: "#/components/parameters/pageSize"
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ListActivityResponse"
+        default:
+          $ref: "#/components/responses/Problem"
   /v1/barriers/{namespace}/enter:
     post:
       operationId: Enter
@@ -644,6 +683,12 @@ components:
       in: query
       name: prefix
       description: "Only names that begin with this."
+      schema:
+        type: string
+    onlyTarget:
+      in: query
+      name: target
+      description: "Only this target."
       schema:
         type: string
     pageToken:
@@ -2502,3 +2547,216 @@ components:
         reason:
           type: string
           description: "the reason, if severed"
+    Backfill:
+      type: object
+      properties:
+        id:
+          type: string
+          description: "of its migration"
+        name:
+          type: string
+          description: "display name, such as \"0042_fill_cents\". Absent: only the ID is known"
+        table:
+          type: string
+        state:
+          $ref: "#/components/schemas/Backfill.State"
+        background:
+          type: boolean
+          description: "false: it runs inside a round"
+        percent:
+          type: number
+          description: "0 to 100; an estimate"
+        rows:
+          type: string
+          format: uint64
+          description: "changed so far"
+        rowsPerSecond:
+          type: number
+          description: "recent rate; 0 unless it is running"
+        remaining:
+          description: "estimated working time. Absent: unknown"
+          allOf:
+            - $ref: "#/components/schemas/Duration"
+        throttle:
+          $ref: "#/components/schemas/Backfill.Throttle"
+        throttleValue:
+          type: number
+          description: "the reading, in the signal's unit"
+        throttleLimit:
+          type: number
+          description: "0: the signal has no number"
+        unreadable:
+          type: array
+          description: "the configured signals that cannot be read"
+          items:
+            $ref: "#/components/schemas/Backfill.Throttle"
+        actor:
+          type: string
+          description: "of a pause or cancellation"
+        reason:
+          type: string
+          description: "the operator's reason or, for FAILED, the database's error, from which the daemon removes row data"
+        status:
+          description: "only in responses"
+          allOf:
+            - $ref: "#/components/schemas/ActivityStatus"
+    Backfill.State:
+      type: string
+      description: "STATE_UNSPECIFIED: rejected. STATE_QUEUED: unfinished, without a worker. A RUNNING backfill whose worker stops reporting is listed as QUEUED."
+      enum:
+        - STATE_UNSPECIFIED
+        - STATE_QUEUED
+        - STATE_RUNNING
+        - STATE_PAUSED
+        - STATE_FAILED
+        - STATE_DONE
+        - STATE_CANCELLED
+    Backfill.Throttle:
+      type: string
+      description: "A signal that makes a worker wait. THROTTLE_UNSPECIFIED: not throttled. THROTTLE_REPLICA_LAG: in seconds. THROTTLE_WAL_RATE: in bytes per second. THROTTLE_QUERY: the user's query asks for a pause. THROTTLE_LOCK: the application holds a lock that the batch needs. THROTTLE_MIGRATION: a migration is being applied. THROTTLE_OTHER: also stands for any value that the daemon does not know."
+      enum:
+        - THROTTLE_UNSPECIFIED
+        - THROTTLE_REPLICA_LAG
+        - THROTTLE_WAL_RATE
+        - THROTTLE_QUERY
+        - THROTTLE_LOCK
+        - THROTTLE_MIGRATION
+        - THROTTLE_OTHER
+    UsageHold:
+      type: object
+      description: "A migration that --unused-for holds."
+      properties:
+        id:
+          type: string
+          description: "of the migration"
+        name:
+          type: string
+          description: "display name. Absent: only the ID is known"
+        window:
+          description: "the value of --unused-for"
+          allOf:
+            - $ref: "#/components/schemas/Duration"
+        remaining:
+          description: "until the window ends, if there are no further calls"
+          allOf:
+            - $ref: "#/components/schemas/Duration"
+        evidence:
+          type: array
+          description: "most important first; the daemon keeps 10. Empty: no use was seen, and the window has not ended"
+          items:
+            $ref: "#/components/schemas/UsageHold.Evidence"
+        evidenceOmitted:
+          type: integer
+        ended:
+          type: boolean
+          description: "the process has exited, or stopped reporting, while the migration was held"
+        status:
+          description: "only in responses"
+          allOf:
+            - $ref: "#/components/schemas/ActivityStatus"
+    UsageHold.Evidence:
+      type: object
+      description: "One reason for the hold."
+      properties:
+        kind:
+          $ref: "#/components/schemas/UsageHold.Evidence.Kind"
+        object:
+          type: string
+          description: "such as \"column orders.note\""
+        statement:
+          type: string
+          description: "the client must remove literals and comments"
+        role:
+          type: string
+        calls:
+          type: string
+          format: uint64
+          description: "since the client began to watch"
+        server:
+          type: string
+          description: "such as \"primary\" or \"db-2:5432\"; never a URL"
+        text:
+          type: string
+          description: "only in responses: one sentence that describes the other fields, except the statement"
+    UsageHold.Evidence.Kind:
+      type: string
+      description: "KIND_UNSPECIFIED: usage is unknown for another reason; also stands for any value that the daemon does not know. KIND_CALLED: the statement's call count has risen. KIND_RUNNING: the statement is running. KIND_RESET: unknown: the statistics were reset. KIND_VANISHED: unknown: the statement's entry has disappeared. KIND_UNREADABLE: unknown: the server's statistics cannot be read. KIND_UNCHECKED: unknown: the statement was called, and the objects that it uses cannot be determined."
+      enum:
+        - KIND_UNSPECIFIED
+        - KIND_CALLED
+        - KIND_RUNNING
+        - KIND_RESET
+        - KIND_VANISHED
+        - KIND_UNREADABLE
+        - KIND_UNCHECKED
+    ActivityStatus:
+      type: object
+      description: "What the daemon adds to an entry."
+      properties:
+        party:
+          type: string
+          description: "of the last report"
+        host:
+          type: string
+        reportedAt:
+          type: string
+          format: date-time
+        cause:
+          description: "`attention`, `text`, `next` and `since` are set"
+          allOf:
+            - $ref: "#/components/schemas/Cause"
+    ReportActivityRequest:
+      type: object
+      properties:
+        target:
+          type: string
+        party:
+          type: string
+          description: "optional"
+        host:
+          type: string
+        backfills:
+          type: array
+          description: "at most 50"
+          items:
+            $ref: "#/components/schemas/Backfill"
+        allBackfills:
+          type: boolean
+          description: "`backfills` has every unfinished backfill, as read from the target database. Others are removed, and a worker's own report is kept."
+        hold:
+          description: "replaces this party's hold. Absent: no change"
+          allOf:
+            - $ref: "#/components/schemas/UsageHold"
+        holdReleased:
+          type: boolean
+          description: "removes this party's hold, and the holds of every party whose process has ended"
+    ReportActivityResponse:
+      type: object
+      properties: {}
+    TargetActivity:
+      type: object
+      properties:
+        target:
+          type: string
+        backfills:
+          type: array
+          items:
+            $ref: "#/components/schemas/Backfill"
+        holds:
+          type: array
+          items:
+            $ref: "#/components/schemas/UsageHold"
+    ListActivityResponse:
+      type: object
+      properties:
+        targets:
+          type: array
+          items:
+            $ref: "#/components/schemas/TargetActivity"
+        nextPageToken:
+          type: string
+          description: "empty: this is the last page"
+        now:
+          type: string
+          format: date-time
+          description: "the store's clock"

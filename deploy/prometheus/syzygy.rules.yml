@@ -79,3 +79,15 @@ groups:
         annotations:
           summary: "{{ $value }} instance(s) stopped reporting and may block post-deploy migrations"
           runbook: "Run syzygy presence --target TARGET. After checking that they have stopped, run syzygy presence confirm-gone."
+      - alert: SyzygyBackfillWithoutWorker
+        expr: max(syzygy_oldest_backfill_without_worker_seconds) > 900
+        labels: {severity: ticket}
+        annotations:
+          summary: "a background backfill has had no worker for {{ $value | humanizeDuration }}"
+          runbook: "Run syzygy status for the target. Start syzygy backfill run in any cluster, or pause the backfill."
+      - alert: SyzygyBackfillFailed
+        expr: max(syzygy_failed_backfills) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} background backfill(s) have failed"
+          runbook: "Run syzygy backfill status for the error. Fix the cause and start syzygy backfill run again."

@@ -218,3 +218,39 @@ tests:
       - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x30 0x40'}
     alert_rule_test:
       - {eval_time: 65m, alertname: SyzygyInstancesSilent, exp_alerts: []}
+  - name: SyzygyBackfillWithoutWorker
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_oldest_backfill_without_worker_seconds{instance="a:7410"}', values: '1800x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyBackfillWithoutWorker
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "a background backfill has had no worker for 30m 0s"
+              runbook: "Run syzygy status for the target. Start syzygy backfill run in any cluster, or pause the backfill."
+  - name: SyzygyBackfillWithoutWorker, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_oldest_backfill_without_worker_seconds{instance="a:7410"}', values: '900x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyBackfillWithoutWorker, exp_alerts: []}
+  - name: SyzygyBackfillFailed
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SyzygyBackfillFailed
+        exp_alerts:
+          - exp_labels: {"severity": "ticket"}
+            exp_annotations:
+              summary: "1 background backfill(s) have failed"
+              runbook: "Run syzygy backfill status for the error. Fix the cause and start syzygy backfill run again."
+  - name: SyzygyBackfillFailed, not firing
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SyzygyBackfillFailed, exp_alerts: []}

@@ -64,6 +64,11 @@ bool is_rejection(const Error& error) {
 
 bool sees(const Caller& caller, std::string_view name) { return !caller.identity || caller.identity->sees(name); }
 
+std::unexpected<Error> keeps_no_activity() {
+  return failure(ErrorCode::kUnimplemented, "ACTIVITY_MISSING",
+                 "this daemon keeps no reports of backfills and holds; send the request to a syzygyd that does");
+}
+
 }  // namespace
 
 void Service::submit(const Caller& caller, const std::string& target, round::Command command,
@@ -147,6 +152,26 @@ Result<Auditor::Page> Service::audit_entries(const Caller& caller, std::uint64_t
     return failure(ErrorCode::kNotFound, "AUDIT_MISSING",
                    "this daemon has no audit log; send the request to a syzygyd that keeps one");
   return auditor_->read(after, page(limit));
+}
+
+void Service::report_activity(const Caller& caller, const std::string& target, activity::Report report,
+                              Done<void> done) {
+  auto ok = authorise(caller, access::Call::kTakePart, target);
+  if (ok) ok = check_target(target);
+  if (ok) ok = check_activity(report);
+  if (!ok) return done(std::move(ok));
+  if (keeper_ == nullptr) return done(keeps_no_activity());
+  keeper_->report(target, std::move(report), std::move(done));
+}
+
+Result<ActivityPage> Service::list_activity(const Caller& caller, const std::string& target, const std::string& after,
+                                            std::size_t limit) {
+  auto ok = authorise(caller, access::Call::kRead, target);
+  if (ok && !target.empty()) ok = check_target(target);
+  if (!ok) return std::unexpected(std::move(ok.error()));
+  if (keeper_ == nullptr) return keeps_no_activity();
+  return keeper_->list(after, page(limit),
+                       [&](const std::string& name) { return target.empty() ? sees(caller, name) : name == target; });
 }
 
 engine::WaitId Service::get(const Caller& caller, const std::string& target, const std::string& epoch, Revision after,

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "access/identity.h"
+#include "api/activity_keeper.h"
 #include "api/auditor.h"
 #include "api/rate_limit.h"
 #include "api/validation.h"
@@ -47,8 +48,9 @@ struct ReleaseQuery {
 
 class Service {
  public:
-  // Both must outlive it.
-  explicit Service(engine::Engine& engine, Auditor* auditor = nullptr) : engine_(engine), auditor_(auditor) {}
+  // The arguments must outlive it.
+  explicit Service(engine::Engine& engine, Auditor* auditor = nullptr, ActivityKeeper* keeper = nullptr)
+      : engine_(engine), auditor_(auditor), keeper_(keeper) {}
 
   // Every mutating command of round/command.h. A Join's fresh_round is filled in here, and row data is removed
   // (redaction.h).
@@ -84,6 +86,12 @@ class Service {
   // The audit log from `after` on, oldest first; a limit as in list(). kNotFound AUDIT_MISSING without an auditor.
   Result<Auditor::Page> audit_entries(const Caller& caller, std::uint64_t after, std::size_t limit);
 
+  // Backfills and --unused-for holds (activity.h). The target need not have had a round. An empty `target` lists all;
+  // the limit is as in list(). Neither blocks. kUnimplemented ACTIVITY_MISSING without a keeper.
+  void report_activity(const Caller& caller, const std::string& target, activity::Report report, Done<void> done);
+  Result<ActivityPage> list_activity(const Caller& caller, const std::string& target, const std::string& after,
+                                     std::size_t limit);
+
   // Cancels a pending get() or barrier(). Its `done` receives kCancelled, unless it was already called.
   void cancel(engine::WaitId wait) { engine_.cancel(wait); }
 
@@ -99,6 +107,7 @@ class Service {
   engine::Engine& engine_;
   RateLimit rejections_{kRejectionsMax, kRejectionsOfPartyMax};
   Auditor* auditor_;
+  ActivityKeeper* keeper_;
 };
 
 // A one-line summary of a target, a round or a barrier: the parties present and the cause (cause.h). Pure.

@@ -61,6 +61,13 @@ struct Hold {
   bool ended = false;
 };
 
+// Keeps the first kEvidenceMax, and counts the rest.
+inline void limit_evidence(Hold& hold) {
+  if (hold.evidence.size() <= kEvidenceMax) return;
+  hold.evidence_omitted += static_cast<std::uint32_t>(hold.evidence.size() - kEvidenceMax);
+  hold.evidence.resize(kEvidenceMax);
+}
+
 // One call to the daemon.
 struct Report {
   std::string party = {};

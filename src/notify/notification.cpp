@@ -35,12 +35,12 @@ Kind kind_of(const api::Alert& alert) {
   return Kind::kStuck;
 }
 
-Notification make_notification(const round::Record& record, Kind kind, const std::string& occurrence,
+Notification make_notification(const std::string& target, Kind kind, const std::string& occurrence,
                                const api::Cause& cause) {
   Notification notification;
   notification.id = fmt::format("{}/{}", to_string(kind), occurrence);
   notification.kind = kind;
-  notification.target = record.target.value;
+  notification.target = target;
   notification.text = cause.text;
   if (!cause.next.empty()) notification.command = cause.next.front().command;
   return notification;
@@ -104,6 +104,8 @@ std::string_view headline(Kind kind) {
       return "has an overdue migration";
     case Kind::kRejected:
       return "has rejected sidecar reports";
+    case Kind::kBackfill:
+      return "has a stalled backfill";
     case Kind::kTest:
       break;
   }
@@ -116,7 +118,7 @@ std::vector<Notification> notifications_of(const round::Record& record, std::spa
   std::vector<Notification> all;
   for (const api::Alert& alert : alerts) {
     Notification notification =
-        make_notification(record, kind_of(alert), alert.occurrence, api::explain(record, alert));
+        make_notification(record.target.value, kind_of(alert), alert.occurrence, api::explain(record, alert));
     notification.round = alert.round.value;
     notification.at = alert.from;
     notification.is_alert = true;
@@ -126,7 +128,7 @@ std::vector<Notification> notifications_of(const round::Record& record, std::spa
     const auto add = [&](Kind kind, Instant at, const std::string& which = {}) {
       const api::Cause cause = api::cause_of(record, r);
       Notification notification =
-          make_notification(record, kind, r.id.value + (which.empty() ? "" : "/" + which), cause);
+          make_notification(record.target.value, kind, r.id.value + (which.empty() ? "" : "/" + which), cause);
       notification.round = r.id.value;
       notification.text = text_of(kind, r, cause);
       notification.at = at;
@@ -141,6 +143,13 @@ std::vector<Notification> notifications_of(const round::Record& record, std::spa
     }
   }
   return all;
+}
+
+Notification notification_of(const std::string& target, const api::BackfillAlert& alert) {
+  Notification notification = make_notification(target, Kind::kBackfill, alert.occurrence, alert.cause);
+  notification.at = alert.from;
+  notification.is_alert = true;
+  return notification;
 }
 
 Notification test_notification(Instant now) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "api/activity_cause.h"
 #include "api/alerts.h"
 #include "base/time.h"
 #include "notify/receiver.h"
@@ -26,6 +27,8 @@ struct Notification {
 
 // The outcomes of the record's rounds, and `alerts`, which must be the record's.
 std::vector<Notification> notifications_of(const round::Record& record, std::span<const api::Alert> alerts);
+
+Notification notification_of(const std::string& target, const api::BackfillAlert& alert);
 
 Notification test_notification(Instant now);
 

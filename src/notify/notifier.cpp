@@ -92,7 +92,22 @@ class Notifier::Line {
     wake_.notify_all();
   }
 
+  void see(const std::string& target, const api::ActivityRecord& record) {
+    if (!to_.wants(Kind::kBackfill, target)) return;
+    {
+      const std::lock_guard lock(mutex_);
+      newest_activity_[target] = record;
+    }
+    wake_.notify_all();
+  }
+
  private:
+  // A target has two records, which change independently. The flag is true for its activity record.
+  using Source = std::pair<std::string, bool>;
+  static Source source_of(const Notification& notification) {
+    return {notification.target, notification.kind == Kind::kBackfill};
+  }
+
   struct Job {
     Notification notification;
     int attempts = 0;
@@ -103,13 +118,17 @@ class Notifier::Line {
     began_ = store_.now().value_or(system_now());
     for (;;) {
       std::map<std::string, engine::TargetStatePtr> newest;
+      std::map<std::string, api::ActivityRecord> newest_activity;
       {
         std::unique_lock lock(mutex_);
-        wake_.wait_until(lock, next_look(), [this] { return stopping_ || !newest_.empty(); });
+        wake_.wait_until(lock, next_look(),
+                         [this] { return stopping_ || !newest_.empty() || !newest_activity_.empty(); });
         if (stopping_) return;
         newest = std::exchange(newest_, {});
+        newest_activity = std::exchange(newest_activity_, {});
       }
       for (const auto& [target, state] : newest) take(*state);
+      for (const auto& [target, record] : newest_activity) take(target, record);
       ripen();
       if (Steady::now() < resume_at_) continue;
       if (const auto due = std::ranges::find_if(jobs_, [](const Job& job) { return job.next <= Steady::now(); });
@@ -127,13 +146,27 @@ class Notifier::Line {
 
   void take(const engine::TargetState& state) {
     const std::string& target = state.record.target.value;
-    std::set<std::string>& known = handled_[target];
-    std::set<std::string> present;
-    std::erase_if(scheduled_, [&](const Notification& notification) { return notification.target == target; });
     std::vector<api::Alert>& alerts = alerts_[target];
     alerts = api::alerts_of(state.record, to_.waits_longer_than, alerts);
-    for (Notification& notification : notifications_of(state.record, alerts)) {
-      if (!to_.wants(notification.kind, target)) continue;
+    replace({target, false}, notifications_of(state.record, alerts));
+    if (alerts.empty()) alerts_.erase(target);
+  }
+
+  void take(const std::string& target, const api::ActivityRecord& record) {
+    std::vector<Notification> notifications;
+    for (const api::BackfillAlert& alert : api::backfill_alerts(target, record, to_.waits_longer_than, began_)) {
+      notifications.push_back(notification_of(target, alert));
+    }
+    replace({target, true}, std::move(notifications));
+  }
+
+  // `notifications` are all the current ones of the source.
+  void replace(const Source& source, std::vector<Notification> notifications) {
+    std::set<std::string>& known = handled_[source];
+    std::set<std::string> present;
+    std::erase_if(scheduled_, [&](const Notification& notification) { return source_of(notification) == source; });
+    for (Notification& notification : notifications) {
+      if (!to_.wants(notification.kind, notification.target)) continue;
       present.insert(notification.id);
       if (known.contains(notification.id)) continue;
       if (notification.is_alert) {
@@ -144,8 +177,7 @@ class Notifier::Line {
       }
     }
     known = std::move(present);
-    if (known.empty()) handled_.erase(target);
-    if (alerts.empty()) alerts_.erase(target);
+    if (known.empty()) handled_.erase(source);
   }
 
   // Queues the alerts that are due.
@@ -160,7 +192,7 @@ class Notifier::Line {
         ++at;
         continue;
       }
-      handled_[at->target].insert(at->id);
+      handled_[source_of(*at)].insert(at->id);
       put(std::move(*at));
       at = scheduled_.erase(at);
     }
@@ -236,7 +268,7 @@ class Notifier::Line {
   Instant began_;
 
   // Used only by this receiver's thread.
-  std::map<std::string, std::set<std::string>> handled_;   // per target: IDs of current notifications already handled
+  std::map<Source, std::set<std::string>> handled_;        // IDs of current notifications already handled
   std::map<std::string, std::vector<api::Alert>> alerts_;  // per target
   std::vector<Notification> scheduled_;                    // alerts that are not due yet
   Duration check_after_ = kAlertCheckMin;
@@ -248,6 +280,7 @@ class Notifier::Line {
   std::condition_variable wake_;
   std::map<std::string, std::pair<std::string, Revision>> seen_;  // epoch and revision, to ignore stale updates
   std::map<std::string, engine::TargetStatePtr> newest_;
+  std::map<std::string, api::ActivityRecord> newest_activity_;
   bool stopping_ = false;
   std::thread thread_;  // last: it uses the others
 };
@@ -260,6 +293,10 @@ Notifier::~Notifier() { stop(); }
 
 void Notifier::see(const engine::TargetStatePtr& state) {
   for (const auto& line : lines_) line->see(state);
+}
+
+void Notifier::see(const std::string& target, const api::ActivityRecord& record) {
+  for (const auto& line : lines_) line->see(target, record);
 }
 
 void Notifier::stop() { lines_.clear(); }

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "api/activity.h"
 #include "engine/engine.h"
 #include "notify/receiver.h"
 #include "store/store.h"
@@ -32,6 +33,7 @@ class Notifier {
   ~Notifier();  // stop()
 
   void see(const engine::TargetStatePtr& state);
+  void see(const std::string& target, const api::ActivityRecord& record);
   void stop();
 
   [[nodiscard]] std::uint64_t sent() const { return sent_; }

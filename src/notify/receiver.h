@@ -25,10 +25,11 @@ enum class Kind : std::uint8_t {
   kStuck,
   kOverdue,
   kRejected,
+  kBackfill,
   kTest,
 };
-inline constexpr std::array<std::string_view, 10> kKinds = {"waits", "lost",  "failed",  "indeterminate", "applied",
-                                                            "gate",  "stuck", "overdue", "rejected",      "test"};
+inline constexpr std::array<std::string_view, 11> kKinds = {
+    "waits", "lost", "failed", "indeterminate", "applied", "gate", "stuck", "overdue", "rejected", "backfill", "test"};
 constexpr std::string_view to_string(Kind kind) { return kKinds[static_cast<std::size_t>(kind)]; }
 
 enum class Format : std::uint8_t { kJson, kSlack };
@@ -51,8 +52,8 @@ struct Receiver {
   std::string address;  // as written
   Url url;
   Format format = Format::kJson;
-  std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost,  Kind::kFailed,  Kind::kIndeterminate,
-                             Kind::kGate,  Kind::kStuck, Kind::kOverdue, Kind::kRejected};
+  std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost,    Kind::kFailed,   Kind::kIndeterminate, Kind::kGate,
+                             Kind::kStuck, Kind::kOverdue, Kind::kRejected, Kind::kBackfill};
   std::vector<std::string> targets = {"*"};
   Duration waits_longer_than = api::kDefaultPatience;
   std::string secret;  // the signing key; empty: do not sign

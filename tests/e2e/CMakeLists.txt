@@ -49,7 +49,7 @@ e2e_python(e2e_charts tests.e2e.test_charts SYZYGYD=$<TARGET_FILE:syzygyd> SYZYG
 e2e_python(e2e_grafana tests.e2e.test_grafana SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_oncall tests.e2e.test_oncall SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_teams tests.e2e.test_teams SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
-foreach(module row_data store_secrets database_secrets proxies)
+foreach(module activity row_data store_secrets database_secrets proxies)
   e2e_python(e2e_${module} tests.e2e.test_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 endforeach()
 e2e_python(e2e_ci tests.e2e.test_ci SYZYGY=$<TARGET_FILE:syzygy>)
@@ -84,7 +84,7 @@ set_tests_properties(compare PROPERTIES TIMEOUT 1800 LABELS "python;e2e;longest"
 # Runs the other migration tools (support/tools.py).
 e2e_python(e2e_tools tests.e2e.test_tools SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 # Needs nothing but the standard library, chromium and chromedriver.
-foreach(module dashboard on_call)
+foreach(module activity dashboard on_call states)
   add_test(NAME e2e_dashboard_${module} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${Python3_EXECUTABLE} -B -m unittest -v tests.e2e.dashboard.test_${module})
   set_tests_properties(e2e_dashboard_${module} PROPERTIES TIMEOUT 300 LABELS "python;browser;e2e" COST 30

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 import urllib.parse
 
-from .support.daemon import Daemon, get_json
+from .support.daemon import Daemon, get_json, post_json
 from .support.processes import Process, free_port, wait_until
 from .support.site import Site
 
@@ -51,6 +51,8 @@ class GrafanaTest(unittest.TestCase):
         self.scrape(site, self.enterContext(contextlib.closing(Daemon("--tls-cert", certificate, "--tls-key", key))))
         site.write(m0001_users="CREATE TABLE users (id int);")
         site.start(*site.migrate("eu-west"), name="eu-west")
+        backfill = {"id": "0002", "state": "STATE_QUEUED", "background": True}
+        post_json(f"{site.daemon.url}/v1/targets/{site.target}/activity", {"backfills": [backfill]})
 
         for title, panel in PANELS.items():
             for query in panel["targets"]:

@@ -35,3 +35,4 @@ syzygy_fuzz(settings LINK syzygy_cli_settings syzygy_client_places
   TARGETS syzygy_toml command_line duration endpoints baseline token_file)
 syzygy_fuzz(daemon LINK syzygy_daemon_config TARGETS syzygyd_toml)
 syzygy_fuzz(redaction LINK syzygy_api TARGETS redaction)
+syzygy_fuzz(activity LINK syzygy_api TARGETS activity_record)

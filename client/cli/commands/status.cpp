@@ -1,4 +1,4 @@
-// syzygy status: shows which parties have joined or are missing, the applier, and its progress.
+// syzygy status: shows which parties have joined or are missing, the applier and its progress, backfills, and holds.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -7,6 +7,7 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/output/activity_report.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
@@ -14,6 +15,13 @@
 
 namespace syzygy::cli {
 namespace {
+
+template <class Messages>
+boost::json::array json_list(const Messages& messages) {
+  boost::json::array list;
+  for (const auto& message : messages) list.push_back(boost::json::parse(to_json(message)));
+  return list;
+}
 
 // The daemon serves a target from memory even while its store is down. Only the target list reports the outage.
 void warn_of_the_store(const Context& context, Client& client) {
@@ -27,16 +35,44 @@ void warn_of_the_store(const Context& context, Client& client) {
                         (listed ? listed->not_ready() : listed.error().message));
 }
 
+// The backfills and holds of --target, or of every target.
+Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context, Client& client) {
+  v1::ListActivityRequest request;
+  request.set_target(context.settings.target);
+  std::vector<v1::TargetActivity> targets;
+  for (;;) {
+    const auto page =
+        client.list_activity(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
+    if (!page && page.error().code == ErrorCode::kUnimplemented) return targets;  // an older daemon
+    if (!page) return std::unexpected(page.error());
+    targets.insert(targets.end(), page->targets().begin(), page->targets().end());
+    if (page->next_page_token().empty()) return targets;
+    request.set_page_token(page->next_page_token());
+  }
+}
+
 int one(const Context& context, Client& client) {
   v1::GetTargetRequest request;
   request.set_target(context.settings.target);
   const auto answer =
       client.get_target(request, Bound{BootClock::now() + context.settings.connect_timeout, &context.stop});
-  if (!answer) return fail(context, answer.error());
+  if (!answer && answer.error().reason != "TARGET_UNKNOWN") return fail(context, answer.error());
+  const auto listed = reported_activity(context, client);
+  if (!listed) return fail(context, listed.error());
+  if (!answer && listed->empty()) return fail(context, answer.error());
   warn_of_the_store(context, client);
-  fmt::print("{}", context.settings.output == "json"
-                       ? to_json(answer->target()) + "\n"
-                       : target_report(answer->target(), command_completer(context.settings)));
+  v1::Target target = answer ? answer->target() : v1::Target();  // a hold can precede the first round
+  target.set_name(context.settings.target);
+  const v1::TargetActivity reported = listed->empty() ? v1::TargetActivity() : listed->front();
+  if (context.settings.output != "json") {
+    const auto complete = command_completer(context.settings);
+    fmt::print("{}{}", target_report(target, complete), activity_report(reported, complete));
+    return kExitOk;
+  }
+  boost::json::value out = boost::json::parse(to_json(target));
+  out.as_object()["backfills"] = json_list(reported.backfills());
+  out.as_object()["holds"] = json_list(reported.holds());
+  fmt::print("{}\n", boost::json::serialize(out));
   return kExitOk;
 }
 
@@ -73,18 +109,21 @@ int all(const Context& context, Client& client) {
   }
   const auto waiting = barriers(context, client);
   if (!waiting) return fail(context, waiting.error());
+  const auto reported = reported_activity(context, client);
+  if (!reported) return fail(context, reported.error());
   if (context.settings.output == "json") {
     boost::json::value out = boost::json::parse(to_json(everything));
-    boost::json::array& listed = out.as_object()["barriers"].emplace_array();
-    for (const auto& barrier : waiting->barriers()) listed.push_back(boost::json::parse(to_json(barrier)));
+    out.as_object()["barriers"] = json_list(waiting->barriers());
+    out.as_object()["activity"] = json_list(*reported);
     fmt::print("{}\n", boost::json::serialize(out));
     return kExitOk;
   }
+  for (const v1::TargetActivity& target : *reported) fmt::print("{}", activity_lines(target));
   for (const auto& barrier : waiting->barriers()) {
     fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
                syzygy::shown(barrier.text()));
   }
-  if (targets->empty() && waiting->barriers().empty()) {
+  if (targets->empty() && waiting->barriers().empty() && reported->empty()) {
     fmt::print("no target is known to the daemon at {} yet\n", client.answered_by());
   }
   return kExitOk;

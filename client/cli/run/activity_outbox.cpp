@@ -34,10 +34,7 @@ void ActivityOutbox::put_all(std::vector<activity::Backfill> backfills) {
 }
 
 void ActivityOutbox::put(activity::Hold hold) {
-  if (hold.evidence.size() > activity::kEvidenceMax) {
-    hold.evidence_omitted += static_cast<std::uint32_t>(hold.evidence.size() - activity::kEvidenceMax);
-    hold.evidence.resize(activity::kEvidenceMax);
-  }
+  activity::limit_evidence(hold);
   hold_ = Pending<std::optional<activity::Hold>>{std::move(hold), ++revision_};
 }
 

@@ -20,6 +20,7 @@
 #include "base/name.h"
 #include "base/version.h"
 #include "grpc/health/v1/health.pb.h"
+#include "transport/grpc/activity.h"
 #include "transport/grpc/audit.h"
 #include "transport/grpc/barrier.h"
 #include "transport/grpc/context.h"
@@ -140,7 +141,8 @@ class Server final : public GrpcServer {
         coordinator_(make_coordinator(context_)),
         barrier_(make_barrier(context_)),
         presence_(make_presence(context_)),
-        audit_(make_audit(context_)) {}
+        audit_(make_audit(context_)),
+        activity_(make_activity(context_)) {}
   ~Server() override { stop(Duration{0}); }
 
   Result<void> open() {
@@ -157,7 +159,7 @@ class Server final : public GrpcServer {
     prepare_library();
     grpc::ServerBuilder builder;
     builder.RegisterService(coordinator_.get()).RegisterService(barrier_.get()).RegisterService(presence_.get());
-    builder.RegisterService(audit_.get()).RegisterCallbackGenericService(&unknown_);
+    builder.RegisterService(audit_.get()).RegisterService(activity_.get()).RegisterCallbackGenericService(&unknown_);
     builder.SetMaxReceiveMessageSize(static_cast<int>(api::kRequestBytesMax));
     builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
     builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
@@ -248,6 +250,7 @@ class Server final : public GrpcServer {
   std::unique_ptr<grpc::Service> barrier_;
   std::unique_ptr<grpc::Service> presence_;
   std::unique_ptr<grpc::Service> audit_;
+  std::unique_ptr<grpc::Service> activity_;
   std::unique_ptr<Listener> listener_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;

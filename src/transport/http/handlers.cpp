@@ -9,9 +9,11 @@
 #include "base/name.h"
 #include "syzygy/v1/syzygy.pb.h"
 #include "transport/http/assets.h"
+#include "transport/http/backfill_metrics.h"
 #include "transport/http/connection.h"
 #include "transport/http/metrics.h"
 #include "transport/http/streams.h"
+#include "transport/wire/activity.h"
 #include "transport/wire/gate_response.h"
 #include "transport/wire/json.h"
 #include "transport/wire/request.h"
@@ -225,6 +227,28 @@ struct Handlers::Impl {
                           });
   }
 
+  void report_activity(const Request& request, const Ticket& ticket) {
+    const auto message = read<v1::ReportActivityRequest>(
+        request, [](v1::ReportActivityRequest& m, const std::string& name) { m.set_target(name); });
+    auto report = message ? wire::to_report(*message) : std::unexpected(message.error());
+    if (!report) return ticket.respond(answer_error(report.error()));
+    service.report_activity(
+        request.caller, message->target(), *std::move(report), [ticket](const Result<void>& stored) {
+          ticket.respond(stored ? answer_message(v1::ReportActivityResponse()) : answer_error(stored.error()));
+        });
+  }
+
+  void list_activity(const Request& request, const Ticket& ticket) {
+    const auto size = page_size_of(request.match);
+    if (!size) return ticket.respond(answer_error(size.error()));
+    work(ticket,
+         [this, ticket, size = *size, caller = request.caller, target = request.match.parameter("target").value_or(""),
+          after = request.match.parameter("pageToken").value_or("")] {
+           const auto page = service.list_activity(caller, target, after, size);
+           ticket.respond(page ? answer_message(wire::to_activity_response(*page)) : answer_error(page.error()));
+         });
+  }
+
   void refuse_report(const Request& request, const Ticket& ticket) {
     v1::AttendRequest report;
     if (wire::from_json(request.body, &report) && !report.ended()) {
@@ -371,10 +395,14 @@ struct Handlers::Impl {
     ticket.respond(respond_with(problem));
   }
 
-  void metrics(const Ticket& ticket) {
+  void metrics(const Request& request, const Ticket& ticket) {
     const engine::Stats stats = service.stats();
     const engine::Health health = service.health();
-    ticket.respond(respond_with(metrics_text({stats, health, common.counters, common.options.collectables}),
+    auto collectables = common.options.collectables;
+    if (auto page = service.list_activity(request.caller, "", "", api::kPageSizeMax)) {
+      collectables.push_back(backfill_metrics(*std::move(page)));
+    }
+    ticket.respond(respond_with(metrics_text({stats, health, common.counters, collectables}),
                                 "text/plain; version=0.0.4; charset=utf-8"));
   }
 
@@ -431,6 +459,10 @@ struct Handlers::Impl {
         return submit<v1::SetGateRequest, v1::SetGateResponse>(request, ticket);
       case Operation::kCheckRelease:
         return check_release(request, ticket);
+      case Operation::kReportActivity:
+        return report_activity(request, ticket);
+      case Operation::kListActivity:
+        return list_activity(request, ticket);
       case Operation::kEnter:
         return barrier<v1::EnterRequest>(request, ticket);
       case Operation::kAwait:
@@ -446,7 +478,7 @@ struct Handlers::Impl {
       case Operation::kReady:
         return ready(ticket);
       case Operation::kMetrics:
-        return metrics(ticket);
+        return metrics(request, ticket);
       case Operation::kOpenApi:
         return asset(ticket, assets::kOpenApi, "application/yaml");
       case Operation::kDashboard:

@@ -41,6 +41,8 @@ constexpr Route kRoutes[] = {
      {"afterInstance", "pageSize"}},
     {kPost, "/v1/targets/{target}/gate", Operation::kSetGate, "SetGate"},
     {kPost, "/v1/targets/{target}/check-release", Operation::kCheckRelease, "CheckRelease"},
+    {kPost, "/v1/targets/{target}/activity", Operation::kReportActivity, "ReportActivity"},
+    {kGet, "/v1/activity", Operation::kListActivity, "ListActivity", false, {"target", "pageToken", "pageSize"}},
     {kPost, "/v1/barriers/{namespace}/enter", Operation::kEnter, "Enter", false, {"wait"}},
     {kPost, "/v1/barriers/{namespace}/await", Operation::kAwait, "Await", false, {"wait"}},
     {kPost, "/v1/barriers/{namespace}/sever", Operation::kSeverBarrier, "SeverBarrier"},

@@ -38,6 +38,8 @@ enum class Operation : std::uint8_t {
   kListPresences,
   kSetGate,
   kCheckRelease,
+  kReportActivity,
+  kListActivity,
   kEnter,
   kAwait,
   kSeverBarrier,

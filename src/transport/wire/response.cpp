@@ -331,6 +331,12 @@ v1::RoundState to_proto(round::State state) {
   return v1::ROUND_STATE_UNSPECIFIED;
 }
 
+v1::Cause to_proto(const api::Cause& cause) {
+  v1::Cause message;
+  write(cause, &message);
+  return message;
+}
+
 v1::Plan to_proto(const Plan& plan) {
   v1::Plan message;
   message.set_stage(value_of(plan.stage));

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "api/cause.h"
 #include "base/result.h"
 #include "engine/engine.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -18,6 +19,7 @@ v1::TargetSummary to_summary(const engine::TargetState& state);
 void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response);
 v1::Event to_proto(const round::Event& event);
 v1::RoundState to_proto(round::State state);
+v1::Cause to_proto(const api::Cause& cause);
 v1::Plan to_proto(const Plan& plan);
 google::protobuf::Duration to_proto(Duration duration);
 google::protobuf::Timestamp to_proto(Instant instant);

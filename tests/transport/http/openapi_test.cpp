@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 
+#include "syzygy/v1/activity.pb.h"
 #include "syzygy/v1/syzygy.pb.h"
 #include "tests/paths.h"
 #include "transport/http/assets.h"
@@ -157,8 +158,7 @@ TEST(OpenApi, ParametersAreTheRoutes) {
 }
 
 // The messages that an operation takes and gives, by the proto's own services.
-TEST(OpenApi, BodiesAreTheMessages) {
-  const auto* file = v1::JoinRequest::descriptor()->file();
+void expect_bodies(const google::protobuf::FileDescriptor* file) {
   for (int s = 0; s < file->service_count(); ++s) {
     for (int m = 0; m < file->service(s)->method_count(); ++m) {
       const auto* method = file->service(s)->method(m);
@@ -189,6 +189,14 @@ TEST(OpenApi, BodiesAreTheMessages) {
   }
 }
 
+std::vector<const google::protobuf::FileDescriptor*> http_protos() {
+  return {v1::JoinRequest::descriptor()->file(), v1::Backfill::descriptor()->file()};
+}
+
+TEST(OpenApi, BodiesAreTheMessages) {
+  for (const auto* file : http_protos()) expect_bodies(file);
+}
+
 void expect_enum(const EnumDescriptor* type) {
   const Node* schema = section("components", "schemas").find(schema_name(type->full_name()));
   ASSERT_NE(schema, nullptr) << type->full_name();
@@ -209,6 +217,8 @@ std::string shape_of(const FieldDescriptor* field) {
     case FieldDescriptor::CPPTYPE_UINT32:
     case FieldDescriptor::CPPTYPE_INT32:
       return "integer";
+    case FieldDescriptor::CPPTYPE_DOUBLE:
+      return "number";
     case FieldDescriptor::CPPTYPE_ENUM:
       return "#/components/schemas/" + schema_name(field->enum_type()->full_name());
     case FieldDescriptor::CPPTYPE_MESSAGE:
@@ -246,25 +256,26 @@ void expect_message(const Descriptor* type) {
 }
 
 TEST(OpenApi, SchemasAreTheMessages) {
-  const auto* file = v1::JoinRequest::descriptor()->file();
   // Requests of a GET are its path and its query.
-  const std::set<std::string> in_query{"GetTargetRequest",    "ListTargetsRequest",  "ListBarriersRequest",
-                                       "WatchTargetRequest",  "WatchTargetsRequest", "ListEventsRequest",
-                                       "ListPresencesRequest"};
+  const std::set<std::string> in_query{"GetTargetRequest",     "ListTargetsRequest",  "ListBarriersRequest",
+                                       "WatchTargetRequest",   "WatchTargetsRequest", "ListEventsRequest",
+                                       "ListPresencesRequest", "ListActivityRequest"};
   std::set<std::string> known{"Problem", "Duration"};
   const std::function<void(const Descriptor*)> add = [&](const Descriptor* type) {
     known.insert(schema_name(type->full_name()));
     for (int i = 0; i < type->nested_type_count(); ++i) add(type->nested_type(i));
     for (int i = 0; i < type->enum_type_count(); ++i) known.insert(schema_name(type->enum_type(i)->full_name()));
   };
-  for (int i = 0; i < file->message_type_count(); ++i) {
-    if (in_query.contains(file->message_type(i)->name())) continue;
-    expect_message(file->message_type(i));
-    add(file->message_type(i));
-  }
-  for (int i = 0; i < file->enum_type_count(); ++i) {
-    expect_enum(file->enum_type(i));
-    known.insert(file->enum_type(i)->name());
+  for (const auto* file : http_protos()) {
+    for (int i = 0; i < file->message_type_count(); ++i) {
+      if (in_query.contains(file->message_type(i)->name())) continue;
+      expect_message(file->message_type(i));
+      add(file->message_type(i));
+    }
+    for (int i = 0; i < file->enum_type_count(); ++i) {
+      expect_enum(file->enum_type(i));
+      known.insert(file->enum_type(i)->name());
+    }
   }
   std::set<std::string> written;
   for (const Node& node : section("components", "schemas").children) written.insert(node.name);

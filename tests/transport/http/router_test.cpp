@@ -37,6 +37,8 @@ TEST(Router, FindsEveryOperation) {
       {"GET", "/v1/targets/orders/presences?afterInstance=a", Operation::kListPresences, "orders"},
       {"POST", "/v1/targets/orders/gate", Operation::kSetGate, "orders"},
       {"POST", "/v1/targets/orders/check-release", Operation::kCheckRelease, "orders"},
+      {"POST", "/v1/targets/orders/activity", Operation::kReportActivity, "orders"},
+      {"GET", "/v1/activity?target=orders", Operation::kListActivity, ""},
       {"POST", "/v1/barriers/a/enter", Operation::kEnter, "a"},
       {"POST", "/v1/barriers/a/await", Operation::kAwait, "a"},
       {"POST", "/v1/barriers/a/sever", Operation::kSeverBarrier, "a"},

@@ -1,0 +1,18 @@
+// activity_report.h - formats a target's backfills and --unused-for holds for `syzygy status`. Pure. Text from other
+// processes is escaped.
+#pragma once
+
+#include <string>
+
+#include "client/cli/output/messages.h"
+#include "syzygy/v1/activity.pb.h"
+
+namespace syzygy::cli {
+
+// Indented lines to follow target_report(): each entry's cause, last report, statements and suggested commands.
+std::string activity_report(const v1::TargetActivity& target, const CommandCompleter& complete);
+
+// One line per entry, in the columns of target_line().
+std::string activity_lines(const v1::TargetActivity& target);
+
+}  // namespace syzygy::cli

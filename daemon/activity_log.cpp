@@ -1,0 +1,161 @@
+#include "daemon/activity_log.h"
+
+#include <chrono>
+#include <optional>
+
+namespace syzygy::daemon {
+namespace {
+
+constexpr std::string_view kActivityPrefix = "activity/";  // the engine ignores keys that it does not know
+constexpr std::size_t kActivityScanPage = 500;
+constexpr int kActivityTries = 20;
+
+std::string activity_key(const std::string& target) { return std::string(kActivityPrefix) + target; }
+
+api::ActivityRecord activity_of(const std::optional<Loaded>& loaded) {
+  return loaded ? api::decode_activity(loaded->bytes).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
+}
+
+std::unexpected<Error> activity_unavailable(const char* why) {
+  return std::unexpected(Error{ErrorCode::kUnavailable,
+                               "ACTIVITY_UNAVAILABLE",
+                               std::string("The report was not stored, because ") + why + ". Try again.",
+                               {},
+                               Duration{1'000}});
+}
+
+}  // namespace
+
+ActivityLog::ActivityLog(Store& store, Duration poll, OnChange on_change)
+    : store_(store), poll_(poll), on_change_(std::move(on_change)) {
+  loaded_ = refresh().has_value();
+  thread_ = std::thread([this] { run(); });
+}
+
+void ActivityLog::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void ActivityLog::report(const std::string& target, activity::Report report, Stored done) {
+  std::unique_lock lock(mutex_);
+  if (stopping_ || waiting_count_ >= kWaitingMax) {
+    lock.unlock();
+    return done(activity_unavailable("the daemon is shutting down or its queue is full"));
+  }
+  waiting_[target].emplace_back(std::move(report), std::move(done));
+  ++waiting_count_;
+  wake_.notify_all();
+}
+
+api::ActivityPage ActivityLog::list(const std::string& after, std::size_t limit, const Filter& wanted) const {
+  const std::lock_guard lock(mutex_);
+  api::ActivityPage page;
+  page.now = system_now() + store_ahead_;
+  for (auto at = records_.upper_bound(after); at != records_.end() && !page.more; ++at) {
+    if (!wanted(at->first)) continue;
+    api::ActivityRecord record = api::activity_at(at->second, page.now);
+    if (record.empty()) continue;
+    page.more = page.targets.size() == limit;
+    if (!page.more) page.targets.push_back({at->first, std::move(record)});
+  }
+  return page;
+}
+
+void ActivityLog::run() {
+  using Steady = std::chrono::steady_clock;
+  auto poll_at = Steady::now() + poll_;
+  for (bool last = false; !last;) {
+    std::map<std::string, Reports> batch;
+    {
+      std::unique_lock lock(mutex_);
+      wake_.wait_until(lock, poll_at, [this] { return stopping_ || !waiting_.empty(); });
+      batch = std::exchange(waiting_, {});
+      waiting_count_ = 0;
+      last = stopping_;
+    }
+    Result<void> written;
+    if (last) written = activity_unavailable("the daemon is shutting down");
+    for (const auto& [target, reports] : batch) {
+      if (written) written = write(target, reports);  // after a failure, each would wait for the store's timeout
+      for (const auto& waiter : reports) waiter.second(written);
+    }
+    if (last || Steady::now() < poll_at) continue;
+    if (store_.shared() || !loaded_) loaded_ = refresh().has_value();
+    poll_at = Steady::now() + poll_;
+  }
+}
+
+Result<Instant> ActivityLog::read_clock() {
+  auto now = store_.now();
+  if (now) {
+    const std::lock_guard lock(mutex_);
+    store_ahead_ = *now - system_now();
+  }
+  return now;
+}
+
+Result<void> ActivityLog::refresh() {
+  std::map<std::string, Version> stored;
+  for (std::string after;;) {
+    const auto page = store_.scan(kActivityPrefix, after, kActivityScanPage);
+    if (!page) return std::unexpected(page.error());
+    for (const Listed& listed : *page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
+    if (page->size() < kActivityScanPage) break;
+    after = page->back().key;
+  }
+  if (stored.empty() && versions_.empty()) return {};
+  if (const auto now = read_clock(); !now) return std::unexpected(now.error());
+  for (const auto& [target, version] : stored) {
+    if (const auto known = versions_.find(target); known != versions_.end() && known->second == version) continue;
+    const auto loaded = store_.load(activity_key(target));
+    if (!loaded) return std::unexpected(loaded.error());
+    versions_[target] = version;
+    publish(target, activity_of(*loaded));
+  }
+  for (const auto& [target, version] : versions_) {
+    if (!stored.contains(target)) publish(target, {});  // the store was restored or reset
+  }
+  versions_ = std::move(stored);
+  return {};
+}
+
+Result<void> ActivityLog::write(const std::string& target, const Reports& reports) {
+  for (int i = 0; i < kActivityTries; ++i) {
+    Change change;
+    change.key = activity_key(target);
+    change.hint = false;
+    const auto loaded = store_.load(change.key);
+    if (!loaded) return std::unexpected(loaded.error());
+    const auto now = read_clock();
+    if (!now) return std::unexpected(now.error());
+    api::ActivityRecord record = activity_of(*loaded);
+    if (*loaded) change.expected = (*loaded)->version;
+    for (const auto& waiter : reports) record = api::with_report(std::move(record), waiter.first, *now);
+    if (!*loaded && record.empty()) return {};
+    change.bytes = api::encode_activity(record);
+    const auto done = store_.commit({&change, 1});
+    if (!done) return std::unexpected(done.error());
+    if (done->front().outcome != CommitOutcome::kCommitted) continue;  // a report may be applied twice
+    versions_[target] = done->front().version;
+    publish(target, std::move(record));
+    return {};
+  }
+  return activity_unavailable("other daemons keep changing the same record");
+}
+
+void ActivityLog::publish(const std::string& target, api::ActivityRecord record) {
+  if (on_change_) on_change_(target, record);
+  const std::lock_guard lock(mutex_);
+  if (record.empty()) {
+    records_.erase(target);
+  } else {
+    records_[target] = std::move(record);
+  }
+}
+
+}  // namespace syzygy::daemon

@@ -1,0 +1,233 @@
+#include "api/activity_cause.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "api/alerts.h"
+#include "api/cause_text.h"
+#include "base/name.h"
+
+namespace syzygy::api {
+namespace {
+
+std::uint64_t rounded(double value) { return static_cast<std::uint64_t>(std::llround(value)); }
+
+// "1,200,000"
+std::string grouped_digits(std::uint64_t number) {
+  std::string text = std::to_string(number);
+  for (std::size_t at = text.size(); at > 3; at -= 3) text.insert(at - 3, ",");
+  return text;
+}
+
+// One decimal place for a small number, where rounding would hide the difference from its limit.
+std::string reading_text(double value) {
+  const std::uint64_t tenths = rounded(value * 10);
+  if (tenths >= 100 || tenths % 10 == 0) return grouped_digits(rounded(value));
+  return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
+}
+
+std::string rough_duration(Duration duration) {
+  const std::int64_t seconds = (duration.count() + 999) / 1'000;
+  const std::int64_t minutes = (seconds + 30) / 60;
+  if (seconds < 100) return std::to_string(seconds) + " s";
+  if (minutes < 100) return std::to_string(minutes) + " min";
+  return std::to_string(minutes / 60) + " h" + (minutes % 60 == 0 ? "" : " " + std::to_string(minutes % 60) + " min");
+}
+
+std::string signal_name(activity::Throttle signal) {
+  switch (signal) {
+    case activity::Throttle::kReplicaLag:
+      return "replica lag";
+    case activity::Throttle::kWalRate:
+      return "the WAL rate";
+    case activity::Throttle::kQuery:
+      return "the result of the pause query";
+    default:
+      return "a throttle signal";
+  }
+}
+
+std::string throttle_text(const activity::Backfill& backfill) {
+  const auto exceeds = [&](double scale, const std::string& unit) {
+    const std::string signal = signal_name(backfill.throttle);
+    if (std::ranges::find(backfill.unreadable, backfill.throttle) != backfill.unreadable.end()) {
+      return signal + " is unknown";
+    }
+    if (backfill.throttle_limit <= 0) return signal + " is above its limit";
+    return signal + " is " + reading_text(backfill.throttle_value / scale) + unit + " (limit " +
+           reading_text(backfill.throttle_limit / scale) + unit + ")";
+  };
+  constexpr double kKilobyte = 1'024;
+  constexpr double kMegabyte = kKilobyte * kKilobyte;
+  switch (backfill.throttle) {
+    case activity::Throttle::kReplicaLag:
+      return exceeds(1, " s");
+    case activity::Throttle::kWalRate:
+      return backfill.throttle_limit < kMegabyte ? exceeds(kKilobyte, " kB/s") : exceeds(kMegabyte, " MB/s");
+    case activity::Throttle::kQuery:
+      return "the pause query tells it to wait";
+    case activity::Throttle::kLock:
+      return "another session holds a lock that it needs";
+    case activity::Throttle::kMigration:
+      return "a migration is being applied";
+    default:
+      return "see the worker's output for the reason";
+  }
+}
+
+std::string rows_text(std::uint64_t rows) { return grouped_digits(rows) + (rows == 1 ? " row" : " rows"); }
+
+// "37% done, 1,200,000 rows changed, 8,400 rows/s, about 12 min of work left."
+std::string progress_text(const activity::Backfill& backfill) {
+  std::string text = std::to_string(rounded(std::floor(backfill.percent))) + "% done";
+  if (backfill.rows > 0) text += ", " + rows_text(backfill.rows) + " changed";
+  if (backfill.rows_per_second > 0) text += ", " + reading_text(backfill.rows_per_second) + " rows/s";
+  if (backfill.remaining) text += ", about " + rough_duration(*backfill.remaining) + " of work left";
+  return text + ".";
+}
+
+std::string operator_text(const activity::Backfill& backfill) {
+  return (backfill.actor.empty() ? "" : " by " + backfill.actor) +
+         (backfill.reason.empty() ? "" : ": " + backfill.reason);
+}
+
+NextCommand suggest_backfill(const std::string& target, std::vector<std::string> arguments, std::string does) {
+  arguments.insert(arguments.begin(), "backfill");
+  arguments.insert(arguments.end(), {"--target", target, "--database", "URL"});
+  return suggest(std::move(arguments), std::move(does));
+}
+
+bool proves_use(const activity::Evidence& evidence) {
+  return evidence.kind == activity::Evidence::Kind::kCalled || evidence.kind == activity::Evidence::Kind::kRunning;
+}
+
+}  // namespace
+
+Cause backfill_cause(const std::string& target, const Reported<activity::Backfill>& entry, Instant now) {
+  const activity::Backfill& backfill = entry.value;
+  Cause out;
+  out.since = entry.since;
+  std::string what;
+  switch (backfill.state) {
+    case activity::State::kRunning: {
+      const bool throttled = backfill.throttle != activity::Throttle::kNone;
+      out.attention = throttled ? Attention::kWaits : Attention::kWorks;
+      what = throttled ? "is throttled: " + throttle_text(backfill) : "is running";
+      break;
+    }
+    case activity::State::kQueued:
+      out.attention = now - entry.since < kDefaultPatience ? Attention::kWaits : Attention::kNeedsSomebody;
+      what = "has no worker";
+      out.next.push_back(suggest_backfill(target, {"run"}, "Start a worker in any cluster"));
+      break;
+    case activity::State::kPaused:
+      out.attention = Attention::kWaits;
+      what = "was paused" + operator_text(backfill);
+      out.next.push_back(suggest_backfill(target, {"resume", backfill.id}, "Resume it"));
+      break;
+    case activity::State::kFailed:
+      out.attention = Attention::kNeedsSomebody;
+      what = backfill.reason.empty() ? "failed; see the worker's output" : "failed: " + backfill.reason;
+      if (backfill.background) {
+        out.next.push_back(suggest_backfill(target, {"run"}, "After fixing the cause, retry the batch"));
+      }
+      break;
+    case activity::State::kDone:
+      what = "is complete: " + rows_text(backfill.rows) + " changed";
+      break;
+    case activity::State::kCancelled:
+      what = "was cancelled" + operator_text(backfill);
+      break;
+  }
+  out.text = with_stop("Backfill " + (backfill.name.empty() ? backfill.id : backfill.name) + " " + what);
+  if (backfill.state != activity::State::kDone) out.text += " " + progress_text(backfill);
+  for (const activity::Throttle signal : backfill.unreadable) {
+    out.text += " The worker cannot read " + signal_name(signal) + "; see its output.";
+  }
+  out.text = legible(out.text);
+  return out;
+}
+
+Cause hold_cause(const Reported<activity::Hold>& entry) {
+  const activity::Hold& hold = entry.value;
+  const auto use = std::ranges::find_if(hold.evidence, proves_use);
+  const std::string window = rough_duration(hold.window);
+  Cause out;
+  out.since = entry.since;
+  out.attention = hold.ended ? Attention::kNeedsSomebody : Attention::kWaits;
+  out.text = "--unused-for " + std::string(hold.ended ? "held " : "holds ") + (hold.name.empty() ? hold.id : hold.name);
+  if (use != hold.evidence.end()) {
+    out.text += ": " + (use->object.empty() ? "what it removes" : use->object) + (hold.ended ? " was" : " is") +
+                " still in use. Stop or update the client that sends the statement.";
+  } else if (!hold.evidence.empty()) {
+    out.text += hold.ended ? ": usage was unknown." : ": usage is unknown.";
+  } else {
+    out.text += hold.ended ? ": no use was seen, but the window had not ended." : ": no use has been seen.";
+  }
+  if (hold.ended) {
+    out.text +=
+        " The process has ended. Run the same migrate command again, and let it wait for at least " + window + ".";
+  } else if (hold.evidence.empty()) {
+    out.text += " The window of " + window + " ends in " + rough_duration(hold.remaining) + ".";
+  } else {
+    out.text += " The hold ends after " + window + " of complete statistics without a call.";
+  }
+  out.text = legible(out.text);
+  return out;
+}
+
+std::string evidence_text(const activity::Evidence& evidence) {
+  using Kind = activity::Evidence::Kind;
+  const std::string where = evidence.server.empty() ? "" : " on " + evidence.server;
+  const std::string who = (evidence.role.empty() ? "" : " by role " + evidence.role) + where;
+  const std::string calls = grouped_digits(evidence.calls) + (evidence.calls == 1 ? " call" : " calls");
+  const std::string uses = evidence.object.empty() ? "" : " that uses " + evidence.object;
+  std::string text;
+  switch (evidence.kind) {
+    case Kind::kCalled:
+      text = calls + who + " of a statement" + uses;
+      break;
+    case Kind::kRunning:
+      text = "A statement" + uses + " is being run" + who;
+      break;
+    case Kind::kReset:
+      text = "pg_stat_statements was reset" + where + ", so calls may have been missed";
+      break;
+    case Kind::kVanished:
+      text = "A statement" + uses + " has disappeared from pg_stat_statements" + where +
+             ", so calls may have been missed. If this recurs, raise pg_stat_statements.max";
+      break;
+    case Kind::kUnreadable:
+      text = "pg_stat_statements cannot be read" + where + ". The output of migrate has the error";
+      break;
+    case Kind::kUnchecked:
+      text = calls + who + " of a statement whose use of the schema cannot be determined";
+      break;
+    case Kind::kOther:
+      text = "Usage" + where + " cannot be determined. The output of migrate has the reason";
+      break;
+  }
+  return legible(text + ".");
+}
+
+std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration patience,
+                                           Instant listening_since) {
+  std::vector<BackfillAlert> alerts;
+  for (const auto& entry : record.backfills) {
+    const activity::State state = entry.value.state;
+    if (!entry.value.background || entry.value.finished() || state == activity::State::kPaused) continue;
+    Instant from = state == activity::State::kFailed ? entry.since : entry.since + patience;
+    if (state == activity::State::kRunning) {
+      from = std::max(entry.at + patience, std::max(entry.at, listening_since) + kActivityLease);
+    }
+    const ActivityRecord then = activity_at({.backfills = {entry}, .holds = {}}, std::max(from, listening_since));
+    if (then.empty()) continue;
+    const auto& due = then.backfills.front();
+    alerts.push_back(
+        {target + "/" + due.value.id + "/" + std::to_string(due.since.ms), from, backfill_cause(target, due, from)});
+  }
+  return alerts;
+}
+
+}  // namespace syzygy::api
