@@ -27,7 +27,7 @@ class Dashboard(DashboardCase):
     def test_a_round_from_the_first_join_to_its_outcome_without_a_reload(self) -> None:
         show = self.browser
         self.show("orders")
-        show.wait_text("#detail", "This target has no data yet.")
+        show.wait_text("#detail", "This target has no rounds yet.")
         steps = ["0001_one", "0002_two", "0003_three"]
         roster = {"roster": ["ap-south", "eu-west", "us-east"]}
         self.api.post(

@@ -9,7 +9,7 @@ const mayAct = () => !['viewer', 'party'].includes(role) && sessionStorage.getIt
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
 
-const excuseButton = (target, name) => act('excuse', 'Continue without it…', {party: name, target: target.name});
+const excuseButton = (target, name) => act('excuse', 'Excuse party…', {party: name, target: target.name});
 
 // Beside the sentence that says why it stands still.
 function actionsFor(target, cause, round) {
@@ -29,7 +29,7 @@ function actionsFor(target, cause, round) {
 const ACTS = {
   excuse: {
     title: (d) => `Continue without ${d.party}`,
-    what: (d) => `${d.target} will stop waiting for ${d.party}. If all other parties have joined, the migration can start immediately. ` +
+    what: (d) => `Target ${d.target} will stop waiting for ${d.party}. If all other parties have joined, the migration can start immediately. ` +
       `${d.party} will then have nothing to apply.`,
     fields: () => [
       h('label', null, 'Duration', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]

@@ -21,21 +21,28 @@ function clocks(cause, round) {
     return left > 0 ? h('li', null, words, ' ', clock(timestamp), h('span', {class: 'quiet'}, `, in ${span(left)}`)) : null;
   };
   const {key} = state(round && round.state);
-  const how = key === 'GATHERING' ? 'Waiting since ' : ENDS.includes(key) || !key ? 'Since ' : 'Running since ';
+  const how = {GATHERING: 'Waiting since ', RECOVERING: 'Started at ', '': 'Since '}[key] || (ENDS.includes(key) ? 'Ended at ' : 'Running since ');
   const applier = !ENDS.includes(key) && round && round.applier;
   const lease = applier ? Date.parse(known.target.now) + milliseconds(applier.leaseLeft) - now() : 0;
   const onlyVotes = key === 'GATHERING' && (round.members || []).every((m) => m.absent || ['STANDING_LEFT', 'STANDING_LAPSED'].includes(m.standing));
   return [
-    cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${span(now() - Date.parse(cause.since))}`)) : null,
+    cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${ago(cause.since)}`)) : null,
     until(onlyVotes ? 'The first vote expires at' : 'Times out at', cause.givesUpAt),
     until(key !== 'GATHERING' ? 'Next attempt at' : round.gate && round.gate.onHold ? 'The hold ends at' : 'The gate opens at', cause.nextAttemptAt),
     lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed automatically')) : null,
   ].filter(Boolean);
 }
 
+function nextCommands({next = []}) {
+  return [
+    next.length ? h('ol', {class: 'next'}, next.map((n) => h('li', null, n.does ? h('p', {class: 'does'}, n.does, ':') : null, command(n.command)))) : null,
+    next.some((n) => PLACEHOLDER.test(n.command)) ? h('p', {class: 'quiet small'}, 'Replace the highlighted values.') : null,
+  ];
+}
+
 function causeSection(target) {
   const cause = causeOf(target);
-  const summary = known.targets.get(target.name);
+  const summary = known.summaries.get(target.name);
   const text = cause.text || (summary && summary.text);
   if (!text) return null;
   const attention = attentionOf({...summary, cause});
@@ -44,12 +51,10 @@ function causeSection(target) {
   const tone = attention === 'QUIET' ? s.tone : CAUSE_TONES[attention];
   const counts = cause.counts || [];
   const times = clocks(cause, round);
-  const next = cause.next || [];
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
     h('p', {class: 'sentence'}, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
-    next.length ? h('ol', {class: 'next'}, next.map((n) => h('li', null, n.does ? h('p', {class: 'does'}, n.does, ':') : null, command(n.command)))) : null,
-    next.some((n) => PLACEHOLDER.test(n.command)) ? h('p', {class: 'quiet small'}, 'Replace the highlighted values.') : null,
+    nextCommands(cause),
     round && actionsFor(target, cause, round));
 }

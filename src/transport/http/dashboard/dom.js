@@ -1,5 +1,5 @@
 // The dashboard's script is these files one after the other, in one scope and in the order of CMakeLists.txt: dom, words, stream,
-// known, attention, list, cause, plans, round, releases, history, actions, page. Every text that came from outside becomes a text node, never
+// known, attention, list, cause, activity, plans, round, releases, history, actions, page. Every text that came from outside becomes a text node, never
 // markup: names of parties are whatever somebody called them.
 'use strict';
 

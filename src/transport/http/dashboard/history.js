@@ -21,9 +21,10 @@ function eventText(event) {
   if (kind === 'RELEASE_GONE' && event.text) return `Last ${event.text} instance in ${event.party} stopped`;
   if (kind === 'VOTE_STANDS' && !event.roundId) return `${event.party} ${event.text}`;
   if (kind === 'GATE_SET' && event.text) {
-    const sentence = event.party && event.text.startsWith(event.party) ? event.text : event.text[0].toUpperCase() + event.text.slice(1);
+    const sentence = event.party && event.text.startsWith(event.party) ? event.text : capitalised(event.text);
     return event.actor ? `${sentence} (by ${event.actor})` : sentence;
   }
+  if (kind === 'PARTY_VISITED' && event.text) return `${event.party} ran with ${event.text}`;
   const words = EVENTS[kind] || kind.toLowerCase().replaceAll('_', ' ');
   const whole = event.party && words[0] === words[0].toLowerCase() ? `${event.party} ${words}` : words;
   return [whole, event.token && kind === 'APPLIER_GRANTED' ? ` with fencing token ${event.token}` : '', event.text ? `: ${event.text}` : '',

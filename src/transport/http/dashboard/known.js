@@ -2,10 +2,13 @@
 
 const PAGE = 200;         // events that are asked for at once
 const PAGES_BACK = 10;    // at most, to find the round that a link names
+const ACTIVITY_MS = 2000;  // between requests for backfills and holds, which have no stream
 const CLOCKS_MS = 5000;   // a renewed lease alone is no news, so the stream does not tell it
 
 const known = {
-  targets: new Map(),  // name -> summary
+  targets: new Map(),  // name -> summary, as it is listed (withActivity)
+  summaries: new Map(),  // name -> summary, as the daemon sent it
+  activity: new Map(),   // name -> backfills and holds
   listed: false,       // all of them have been told once
   archived: false,     // the list includes archived targets
   barriers: [],
@@ -22,36 +25,52 @@ let all = null;
 let one = null;
 
 function merge(summary) {
-  const before = known.targets.get(summary.name);
-  if (!before || Number(before.revision || 0) <= Number(summary.revision || 0)) known.targets.set(summary.name, summary);
+  const before = known.summaries.get(summary.name);
+  if (!before || Number(before.revision || 0) <= Number(summary.revision || 0)) known.summaries.set(summary.name, summary);
+  relist(summary.name);
+}
+
+function relist(name) {
+  const summary = withActivity(name);
+  if (summary) known.targets.set(name, summary);
+  else known.targets.delete(name);
+}
+
+// The items under `key` in all pages of a list.
+async function loadAll(path, key, signal) {
+  const found = [];
+  let page = '';
+  do {
+    const answer = await (await ask(`${path}?pageSize=1000&pageToken=${encodeURIComponent(page)}`, signal)).json();
+    found.push(...(answer[key] || []));
+    page = answer.nextPageToken || '';
+  } while (page);
+  return found;
 }
 
 async function loadTargets(signal) {
-  let page = '';
-  do {
-    const answer = await (await ask(`v1/targets?pageSize=1000&pageToken=${encodeURIComponent(page)}`, signal)).json();
-    for (const summary of answer.targets || []) merge(summary);
-    page = answer.nextPageToken || '';
-  } while (page);
+  const [summaries] = await Promise.all([loadAll('v1/targets', 'targets', signal), loadActivity()]);
+  summaries.forEach(merge);
   known.listed = true;
   if (!known.chosen) follow(address().target || first());
   draw();
 }
 
-// Plain barriers have no stream: they are few, and asked for now and then.
+// Plain barriers have no stream, so they are polled.
 async function loadBarriers() {
-  const found = [];
   try {
-    let page = '';
-    do {
-      const answer = await (await ask(`v1/barriers?pageSize=1000&pageToken=${encodeURIComponent(page)}`)).json();
-      found.push(...(answer.barriers || []));
-      page = answer.nextPageToken || '';
-    } while (page);
-  } catch {
-    return;  // the connection's own affair
-  }
-  known.barriers = found;
+    known.barriers = await loadAll('v1/barriers', 'barriers');
+  } catch { /* the stream reports a lost connection */ }
+  draw();
+}
+
+async function loadActivity() {
+  const targets = await loadAll('v1/activity', 'targets').catch(() => null);  // the stream reports a lost connection
+  if (!targets) return;
+  const before = [...known.activity.keys()];
+  known.activity = new Map(targets.map((of) => [of.target, of]));
+  [...before, ...known.activity.keys()].forEach(relist);
+  if (known.listed && !known.chosen) follow(first());
   draw();
 }
 

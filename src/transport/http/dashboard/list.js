@@ -90,7 +90,7 @@ function barriersSection(barriers) {
 function drawHeader() {
   const counts = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, 0]));
   for (const summary of listedTargets()) ++counts[attentionOf(summary)];
-  const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && known.listed && known.targets.size > 0));
+  const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && known.listed && known.targets.size > 0 && (!ready || ready.ok)));
   fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key}, 'No action required')
     : h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group',
       'data-group': key}, ATTENTION[key].count(n)))));

@@ -41,7 +41,7 @@ function visitsSection(target) {
     excuses.length ? [h('h2', null, 'Excused'),
       excuses.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' until ', clock(e.until), `: ${e.reason || 'no reason given'} `,
         act('await', 'Wait for it again…', {party: e.party, target: target.name})))] : null,
-    visits.length ? [h('h2', null, 'Visits (nothing pending)'),
+    visits.length ? [h('h2', null, 'Runs with nothing pending'),
       h('div', {class: 'scroll'}, h('table', null,
         h('thead', null, h('tr', null, ['Party', 'When', 'Last step', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
         h('tbody', null, visits.map((v) => h('tr', {'data-visit': v.party}, h('th', {scope: 'row'}, v.party), h('td', null, ago(v.at)),
@@ -60,7 +60,8 @@ function facts(target) {
 
 function targetNodes(target) {
   const current = leading(target);
-  const s = badge({...current, archived: target.archived});
+  const {label} = known.targets.get(target.name) || {};
+  const s = badge({...current, archived: target.archived, label});
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
   if (target.frozen) {
     nodes.push(h('p', {class: 'note', 'data-tone': 'bad'},
@@ -71,7 +72,9 @@ function targetNodes(target) {
     nodes.push(h('p', {class: 'note', 'data-tone': 'bad'}, 'This target is resynchronising until ', clock(target.resync.until), `: ${target.resync.why}.`,
       h('small', null, 'The store was restored or reset. No migration starts until then.')));
   }
-  nodes.push(causeSection(target), plansSection(target), regionsSection(target));
+  const causes = [causeSection(target), ...activitySections(target.name)];
+  if (label) causes.push(causes.shift());  // the rounds are less urgent
+  nodes.push(...causes, plansSection(target), regionsSection(target));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
   else nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
@@ -103,8 +106,8 @@ function drawDetail() {
     return '';
   }
   if (!known.target) {
-    fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)),
-      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'This target has no data yet.' : 'Loading…'))]);
+    fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)), ...activitySections(known.chosen),
+      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'This target has no rounds yet.' : 'Loading…'))]);
     return known.chosen;
   }
   const [nodes, title] = known.round ? roundNodes(known.target) : targetNodes(known.target);
@@ -156,7 +159,7 @@ function signIn() {
   const wrong = sessionStorage.getItem(TOKEN_KEY) !== null;
   sessionStorage.removeItem(TOKEN_KEY);
   follow(null);
-  known.targets.clear();
+  for (const map of [known.targets, known.summaries, known.activity]) map.clear();
   known.listed = false;
   by('layout').hidden = true;
   by('sign-in').hidden = false;
@@ -275,6 +278,7 @@ window.addEventListener('pageshow', () => rest(false));
 const every = (ms, job) => setInterval(() => document.hidden || job(), ms);
 every(1000, draw);  // clocks run
 every(CLOCKS_MS, refreshClocks);
+every(ACTIVITY_MS, () => links.all !== 'live' || loadActivity());
 every(10000, checkReady);
 every(5000, () => links.all !== 'live' || loadBarriers());
 document.body.dataset.view = address().target ? 'target' : 'list';

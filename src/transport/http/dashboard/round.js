@@ -56,7 +56,7 @@ function outcomeSection(round) {
     notes.push(h('p', {class: 'note', 'data-tone': s.tone, 'data-outcome': s.key}, outcome.message || s.text, details ? h('small', null, details) : null));
   }
   if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Aborted: ${round.severReason}`));
-  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, `Waiting: ${round.waitsFor}`));
+  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, capitalised(round.waitsFor)));
   for (const other of s.key === 'GATHERING' ? [] : round.diverged || []) {  // while they gather, they stand side by side
     notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `The plan differs from that of ${(other.otherParties || []).join(', ') || 'another round'}.`,
       h('small', null, other.firstDifference || '')));
@@ -119,7 +119,7 @@ function partiesSection(round, target) {
     ], {absent: true, action: !gathers || offered ? null : excuseButton(target, name)}));
   }
   const unnamed = !gathers ? 0 : Math.max(0, want - present - absent.size);
-  if (unnamed) tiles.push(party(unnamed === 1 ? 'one more' : `${unnamed} more`, 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
+  if (unnamed) tiles.push(party(plural(unnamed, 'more party', 'more parties'), 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
 
   const tile = (m) => {
     const applies = applier.incarnation && m.incarnation === applier.incarnation;
@@ -129,7 +129,7 @@ function partiesSection(round, target) {
       : over ? 'took part' : m.absent ? 'voted' : 'present';
     return party(m.party, applies && !over ? 'work' : ran && state(round.state).key !== 'SUCCEEDED' ? state(round.state).tone : 'good', [
       h('b', null, how),
-      [m.host, m.release, m.joinedAt ? ['since ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
+      [m.host, m.release, m.joinedAt ? ['joined ', clock(m.joinedAt, true)] : ''].filter(Boolean).flatMap((part, i) => (i ? [' · ', part] : [part])),
       m.lent ? 'its vote for another plan includes these steps' : '',
       m.mayApply || m.absent ? '' : 'votes only',
       m.absent && m.voteUntil && !over ? ['counts until ', clock(m.voteUntil)] : '',
@@ -147,7 +147,8 @@ function partiesSection(round, target) {
     const ran = over && outcome.applierParty === m.party;
     tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : words[standing(m)] || 'not counted'), m.host || '']));
   }
-  return h('section', null, h('h2', null, `Parties: ${present} of ${want}`), h('ul', {class: 'line'}, tiles),
+  const tookPart = [...members.values()].filter((m) => ['COUNTED', 'LAPSED', 'LEFT'].includes(standing(m)) && !absent.has(m.party)).length;
+  return h('section', null, h('h2', null, `Parties: ${over && round.electedAt ? Math.max(present, tookPart) : present} of ${want}`), h('ul', {class: 'line'}, tiles),
     rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
 }
 

@@ -67,7 +67,7 @@ const plural = (n, one, many) => `${n} ${n === 1 ? one : many}`;
 
 function state(value) {
   const key = short(value, 'ROUND_STATE_');
-  const [text, tone] = STATES[key] || ['No round', 'neutral'];
+  const [text, tone] = STATES[key] || ['Idle', 'neutral'];
   return {key, text, tone};
 }
 
@@ -75,6 +75,7 @@ function state(value) {
 function badge(of) {
   const s = state(of.state);
   if (of.archived) return {...s, text: 'Archived', tone: 'neutral'};
+  if (of.label) return {...s, ...of.label};  // of a backfill or a hold (activity.js)
   const want = of.needed || needed(of);
   return s.key === 'GATHERING' && want > 0 && of.present >= want ? {...s, text: 'Held'} : s;
 }
@@ -118,7 +119,10 @@ function span(ms) {
 const ago = (timestamp) => (timestamp ? `${span(now() - Date.parse(timestamp))} ago` : '');
 const milliseconds = (duration) => 1000 * parseFloat(duration || '0');
 
+const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
+
 function took(duration) {
   const ms = milliseconds(duration);
+  if (ms < 1000) return `${Math.round(ms)} ms`;
   return ms < 10000 ? `${(ms / 1000).toFixed(1)} s` : span(ms);
 }
