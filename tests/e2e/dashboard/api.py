@@ -89,8 +89,8 @@ class Run:
         body = {"request": self._request(), **self._common, "claim": "CLAIM_COMPLETE", "fenced": True, "finding": {"kind": "KIND_WHOLE"}}
         assert self._api.post(f"{self._base}/confirm", body)["verdict"] == "VERDICT_PROCEED"
 
-    def progress(self, index: int, count: int, name: str, note: str) -> None:
-        progress = {"stepIndex": index, "stepCount": count, "stepId": name, "note": note}
+    def progress(self, index: int, count: int, name: str, note: str, **more: Any) -> None:
+        progress = {"stepIndex": index, "stepCount": count, "stepId": name, "note": note, **more}
         self._api.post(f"{self._base}/progress", {**self._common, "incarnation": self._incarnation, "progress": progress})
 
     def report(self, result: str, **more: Any) -> None:

@@ -303,6 +303,7 @@ class OnCall(DashboardCase):
         show.wait_text('[data-outcome="INDETERMINATE"]', "0001.sql:3: ERROR: out of memory")
         wait_until("it is listed first", lambda: show.run("return document.querySelector('#targets a')?.dataset.target;") == "unknown")
         self.act('[data-act="resolve"]', "the table is there")
+        show.wait_text("#act", "Verify that the lost run has stopped")
         show.click('#act [value="ROUND_STATE_SUCCEEDED"]')
         show.click('#act [name="gone"]')
         show.click('#act [type="submit"]')

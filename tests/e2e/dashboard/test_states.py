@@ -1,0 +1,69 @@
+"""The dashboard explains the rare states, which need short leases or a daemon of their own."""
+
+import contextlib
+import sqlite3
+import unittest
+import urllib.error
+
+from ..support.daemon import Daemon
+from ..support.processes import SLOWNESS, ScratchDirectory
+from .api import Api
+from .case import DashboardCase
+
+
+class RareStates(DashboardCase):
+    def show(self, target: str, text: str, daemon: Daemon | None = None) -> None:
+        self.browser.open(f"{(daemon or self.daemon).url}/#/t/{target}")
+        self.browser.wait_text("#detail", text)
+
+    def test_no_targets(self) -> None:
+        self.browser.open(self.enterContext(contextlib.closing(Daemon())).url)
+        self.browser.wait_text("#detail", "No targets yet")
+
+    def test_a_timeout(self) -> None:
+        self.api.join("late", "eu-west", ["0001"], {"roster": ["eu-west", "us-east"]}, timeout="1s")
+        self.show("late", "Timed out: eu-west waited for us-east")
+
+    def test_a_lost_applier(self) -> None:
+        self.api.apply("lost", self.api.join("lost", "eu-west", ["0001"], {"parties": 1}, lease=f"{3 * SLOWNESS}s")).confirm()
+        self.show("lost", "The applier eu-west was lost")
+
+    def test_a_long_lock_wait(self) -> None:
+        run = self.api.apply("locked", self.api.join("locked", "eu-west", ["0001"], {"parties": 1}))
+        run.confirm()
+        blocker = {"pid": 8812, "holder": "session 8812 (reporting, idle in transaction)"}
+        run.progress(0, 1, "0001", "", kind="KIND_LOCK_WAIT", blocker=blocker, attempt=3, retryIn="60s", waited="40s")
+        self.show("locked", "pg_terminate_backend(8812)")
+
+    def test_a_restored_store(self) -> None:
+        self.api.join("restored", "eu-west", ["0001"], {"parties": 2}, memory={"epoch": "0" * 32, "revision": 9, "token": 3})
+        self.show("restored", "The store was restored or reset")
+
+    def test_silent_instances_and_rejected_reports(self) -> None:
+        daemon = self.enterContext(contextlib.closing(Daemon("--presence-lease", "1s")))
+        api = Api(daemon.url)
+        api.attend("silent", "eu-west", "v41")
+        api.vote("silent", "eu-west", "v42", ["0002"], 1)
+        self.show("silent", "1 not reporting, may still be running", daemon)
+        self.browser.click('[data-act="gone"]')
+        self.browser.wait_text("#act", "I have verified that they are not running")
+
+        self.api.attend("rejected", "eu-west", "v41")
+        with self.assertRaises(urllib.error.HTTPError):
+            self.api.post("/v1/targets/rejected/presences", {"party": "eu-west", "release": "v41"})
+        self.show("rejected", "Sidecar reports from eu-west are being rejected")
+
+    def test_a_damaged_record(self) -> None:
+        directory = self.enterContext(contextlib.closing(ScratchDirectory("frozen"))).path
+        daemon = self.enterContext(contextlib.closing(Daemon(store=f"sqlite:{directory}")))
+        Api(daemon.url).join("damaged", "eu-west", ["0001"], {"parties": 2})
+        daemon.kill()
+        with contextlib.closing(sqlite3.connect(f"{directory}/syzygy.db")) as store, store:
+            store.execute("UPDATE record SET bytes = x'00' WHERE key = CAST('t/damaged' AS BLOB)")
+        daemon.start()
+        self.show("damaged", "damaged", daemon)
+        self.browser.wait_text("#banner", "frozen targets: 1")
+
+
+if __name__ == "__main__":
+    unittest.main()
