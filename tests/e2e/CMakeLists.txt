@@ -83,7 +83,7 @@ set_tests_properties(compare PROPERTIES TIMEOUT 1800 LABELS "python;e2e;longest"
   ENVIRONMENT "SYZYGYD=$<TARGET_FILE:syzygyd>;SYZYGY=$<TARGET_FILE:syzygy>")
 # Runs the other migration tools (support/tools.py).
 e2e_python(e2e_tools tests.e2e.test_tools SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
-# Needs nothing but the standard library, chromium and chromedriver.
+# These need only the standard library, chromium, chromedriver and redis-server.
 foreach(module activity dashboard on_call states)
   add_test(NAME e2e_dashboard_${module} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${Python3_EXECUTABLE} -B -m unittest -v tests.e2e.dashboard.test_${module})

@@ -1,12 +1,12 @@
 """The dashboard explains the rare states, which need short leases or a daemon of their own."""
 
 import contextlib
-import sqlite3
 import unittest
 import urllib.error
 
 from ..support.daemon import Daemon
-from ..support.processes import SLOWNESS, ScratchDirectory
+from ..support.processes import SLOWNESS
+from ..support.redis import Redis
 from .api import Api
 from .case import DashboardCase
 
@@ -23,6 +23,8 @@ class RareStates(DashboardCase):
     def test_a_timeout(self) -> None:
         self.api.join("late", "eu-west", ["0001"], {"roster": ["eu-west", "us-east"]}, timeout="1s")
         self.show("late", "Timed out: eu-west waited for us-east")
+        self.assertIn("timed out", self.browser.text('[data-party="eu-west"]'))
+        self.assertIn("was missing", self.browser.text('[data-party="us-east"]'))
 
     def test_a_lost_applier(self) -> None:
         self.api.apply("lost", self.api.join("lost", "eu-west", ["0001"], {"parties": 1}, lease=f"{3 * SLOWNESS}s")).confirm()
@@ -37,7 +39,7 @@ class RareStates(DashboardCase):
 
     def test_a_restored_store(self) -> None:
         self.api.join("restored", "eu-west", ["0001"], {"parties": 2}, memory={"epoch": "0" * 32, "revision": 9, "token": 3})
-        self.show("restored", "The store was restored or reset")
+        self.show("restored", "Resynchronisation ends at")
 
     def test_silent_instances_and_rejected_reports(self) -> None:
         daemon = self.enterContext(contextlib.closing(Daemon("--presence-lease", "1s")))
@@ -54,15 +56,15 @@ class RareStates(DashboardCase):
         self.show("rejected", "Sidecar reports from eu-west are being rejected")
 
     def test_a_damaged_record(self) -> None:
-        directory = self.enterContext(contextlib.closing(ScratchDirectory("frozen"))).path
-        daemon = self.enterContext(contextlib.closing(Daemon(store=f"sqlite:{directory}")))
+        redis = self.enterContext(contextlib.closing(Redis()))
+        daemon = self.enterContext(contextlib.closing(Daemon(store=redis.url)))
         Api(daemon.url).join("damaged", "eu-west", ["0001"], {"parties": 2})
         daemon.kill()
-        with contextlib.closing(sqlite3.connect(f"{directory}/syzygy.db")) as store, store:
-            store.execute("UPDATE record SET bytes = x'00' WHERE key = CAST('t/damaged' AS BLOB)")
+        redis.ask("HSET", "{syzygy}:record:t/damaged", "bytes", "\x01")
         daemon.start()
-        self.show("damaged", "damaged", daemon)
-        self.browser.wait_text("#banner", "frozen targets: 1")
+        self.show("damaged", "record is damaged", daemon)
+        self.assertIn("Frozen", self.browser.text(".head"))
+        self.browser.wait_text("#banner", "Frozen targets: 1")
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ function clocks(cause, round) {
     cause.since ? h('li', null, how, clock(cause.since), h('span', {class: 'quiet'}, `, ${ago(cause.since)}`)) : null,
     until(onlyVotes ? 'The first vote expires at' : 'Times out at', cause.givesUpAt),
     until(key !== 'GATHERING' ? 'Next attempt at' : round.gate && round.gate.onHold ? 'The hold ends at' : 'The gate opens at', cause.nextAttemptAt),
+    until('Resynchronisation ends at', known.target.resync && known.target.resync.until),
     lease > 0 ? h('li', null, `Lease of ${applier.party}: ${span(lease)}`, h('span', {class: 'quiet'}, ', renewed automatically')) : null,
   ].filter(Boolean);
 }

@@ -117,7 +117,7 @@ async function checkReady() {
     }
     const [, store] = /^ready: (.*)$/m.exec(text) || [];
     if (store) by('store').textContent = `Store ${store}`;
-    const still = text.split('\n').filter((line) => /^(frozen|resynchronising) targets/.test(line)).join(' ');
+    const still = text.split('\n').filter((line) => /^(frozen|resynchronising) targets/.test(line)).map(capitalised).join('. ');
     ready = response.ok ? {ok: true, detail: still} : {ok: false, detail};
   } catch {
     ready = null;  // the streams say that the connection is lost

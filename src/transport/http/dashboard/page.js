@@ -61,22 +61,13 @@ function facts(target) {
 function targetNodes(target) {
   const current = leading(target);
   const {label} = known.targets.get(target.name) || {};
-  const s = badge({...current, archived: target.archived, label});
+  const s = badge({...current, archived: target.archived, label: target.frozen ? {text: 'Frozen', tone: 'bad'} : label});
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
-  if (target.frozen) {
-    nodes.push(h('p', {class: 'note', 'data-tone': 'bad'},
-      'This target is frozen: an invariant failed. It cannot change until you fix the cause and restart the daemon.',
-      h('small', null, 'See the daemon\'s log for the replay file.')));
-  }
-  if (target.resync) {
-    nodes.push(h('p', {class: 'note', 'data-tone': 'bad'}, 'This target is resynchronising until ', clock(target.resync.until), `: ${target.resync.why}.`,
-      h('small', null, 'The store was restored or reset. No migration starts until then.')));
-  }
   const causes = [causeSection(target), ...activitySections(target.name)];
   if (label) causes.push(causes.shift());  // the rounds are less urgent
   nodes.push(...causes, plansSection(target), regionsSection(target));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
-  else nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
+  else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
   nodes.push(visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];

@@ -56,7 +56,7 @@ function outcomeSection(round) {
     notes.push(h('p', {class: 'note', 'data-tone': s.tone, 'data-outcome': s.key}, outcome.message || s.text, details ? h('small', null, details) : null));
   }
   if (round.severReason) notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `Aborted: ${round.severReason}`));
-  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, capitalised(round.waitsFor)));
+  if (round.waitsFor) notes.push(h('p', {class: 'note', 'data-tone': 'work'}, round.waitsFor));
   for (const other of s.key === 'GATHERING' ? [] : round.diverged || []) {  // while they gather, they stand side by side
     notes.push(h('p', {class: 'note', 'data-tone': 'bad'}, `The plan differs from that of ${(other.otherParties || []).join(', ') || 'another round'}.`,
       h('small', null, other.firstDifference || '')));
@@ -101,6 +101,8 @@ function partiesSection(round, target) {
   const offered = (cause.missing || []).length === 1;  // beside the sentence, already
 
   const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
+  const timedOut = state(round.state).key === 'EXPIRED' ? cause.here || [] : [];
+  for (const name of timedOut) absent.delete(name);
   for (const [name, m] of members) if (['LAPSED', 'LEFT'].includes(standing(m)) && (!over || absent.has(name))) absent.add(name);
   if (gathers) for (const name of elsewhere) if (!here.some((m) => m.party === name)) absent.add(name);
   const word = over ? 'was missing' : !gathers ? 'no longer present' : absent.size > Math.max(0, want - present) ? 'possibly missing' : 'missing';  // more may come than are needed
@@ -145,10 +147,10 @@ function partiesSection(round, target) {
   for (const m of members.values()) {
     if (standing(m) === 'COUNTED' || absent.has(m.party)) continue;
     const ran = over && outcome.applierParty === m.party;
-    tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : words[standing(m)] || 'not counted'), m.host || '']));
+    tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : timedOut.includes(m.party) ? 'timed out' : words[standing(m)] || 'not counted'), m.host || '']));
   }
   const tookPart = [...members.values()].filter((m) => ['COUNTED', 'LAPSED', 'LEFT'].includes(standing(m)) && !absent.has(m.party)).length;
-  return h('section', null, h('h2', null, `Parties: ${over && round.electedAt ? Math.max(present, tookPart) : present} of ${want}`), h('ul', {class: 'line'}, tiles),
+  return h('section', null, h('h2', null, `Parties: ${Math.max(present, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
     rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
 }
 

@@ -67,7 +67,7 @@ const plural = (n, one, many) => `${n} ${n === 1 ? one : many}`;
 
 function state(value) {
   const key = short(value, 'ROUND_STATE_');
-  const [text, tone] = STATES[key] || ['Idle', 'neutral'];
+  const [text, tone] = STATES[key] || ['No round', 'neutral'];
   return {key, text, tone};
 }
 
