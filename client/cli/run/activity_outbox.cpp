@@ -30,15 +30,22 @@ void ActivityOutbox::put_all(std::vector<activity::Backfill> backfills) {
   std::reverse(finished, backfills.end());  // keep the newest
   if (backfills.size() > activity::kBackfillsMax) backfills.resize(activity::kBackfillsMax);
   report.backfills = std::move(backfills);
-  all_ = Pending<activity::Report>{std::move(report), ++revision_};
+  all_ = std::move(report);
+  all_revision_ = ++revision_;
 }
 
 void ActivityOutbox::put(activity::Hold hold) {
   activity::limit_evidence(hold);
-  hold_ = Pending<std::optional<activity::Hold>>{std::move(hold), ++revision_};
+  hold_ = std::move(hold);
+  hold_released_ = false;
+  hold_revision_ = ++revision_;
 }
 
-void ActivityOutbox::release_hold() { hold_ = Pending<std::optional<activity::Hold>>{std::nullopt, ++revision_}; }
+void ActivityOutbox::release_hold() {
+  hold_.reset();
+  hold_released_ = true;
+  hold_revision_ = ++revision_;
+}
 
 void ActivityOutbox::close() {
   for (auto& [id, pending] : backfills_) {
@@ -46,31 +53,31 @@ void ActivityOutbox::close() {
     pending.value.state = activity::State::kQueued;
     pending.revision = ++revision_;
   }
-  if (hold_ && hold_->value) {
-    hold_->value->ended = true;
-    hold_->revision = ++revision_;
+  if (hold_) {
+    hold_->ended = true;
+    hold_revision_ = ++revision_;
   }
 }
 
 std::vector<activity::Report> ActivityOutbox::reports() const {
   std::vector<activity::Report> reports;
-  if (all_) reports.push_back(all_->value);
-  if (backfills_.empty() && !hold_) return reports;
+  if (all_) reports.push_back(*all_);
+  if (backfills_.empty() && !hold_ && !hold_released_) return reports;
   activity::Report& own = reports.emplace_back();
   for (const auto& [id, pending] : backfills_) own.backfills.push_back(pending.value);
-  if (hold_) {
-    own.hold = hold_->value;
-    own.hold_released = !hold_->value;
-  }
+  own.hold = hold_;
+  own.hold_released = hold_released_;
   return reports;
 }
 
 void ActivityOutbox::delivered(std::uint64_t revision) {
-  if (all_ && all_->revision <= revision) all_.reset();
+  if (all_revision_ <= revision) all_.reset();
   std::erase_if(backfills_, [&](const auto& entry) {
     return entry.second.revision <= revision && !is_attended(entry.second.value);
   });
-  if (hold_ && hold_->revision <= revision && (!hold_->value || hold_->value->ended)) hold_.reset();
+  if (hold_revision_ > revision) return;
+  hold_released_ = false;
+  if (hold_ && hold_->ended) hold_.reset();
 }
 
 }  // namespace syzygy::cli

@@ -30,16 +30,18 @@ class ActivityOutbox {
   void delivered(std::uint64_t revision);
 
  private:
-  template <class Value>
-  struct Pending {
-    Value value;
+  struct PendingBackfill {
+    activity::Backfill value;
     std::uint64_t revision = 0;
   };
 
   std::uint64_t revision_ = 0;
-  std::optional<Pending<activity::Report>> all_;
-  std::map<std::string, Pending<activity::Backfill>> backfills_;
-  std::optional<Pending<std::optional<activity::Hold>>> hold_;  // no inner value: the hold was released
+  std::map<std::string, PendingBackfill> backfills_;
+  std::optional<activity::Report> all_;
+  std::uint64_t all_revision_ = 0;
+  std::optional<activity::Hold> hold_;
+  bool hold_released_ = false;
+  std::uint64_t hold_revision_ = 0;
 };
 
 }  // namespace syzygy::cli
