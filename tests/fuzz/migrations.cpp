@@ -9,8 +9,10 @@
 #include "migration/plan/plan.h"
 #include "migration/rules/linter.h"
 #include "migration/rules/rule.h"
+#include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
+#include "migration/source/order.h"
 #include "migration/source/source.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
@@ -64,7 +66,9 @@ Listing listing_of(std::string_view text, bool deep) {
     text.remove_prefix(std::min(content.size(), text.size()));
     const std::string name(line.substr(4));
     // What the real lister refuses before any reader sees it.
-    if (!check_name("migration file", name) || name.starts_with('/') || (name.contains('/') && !deep)) continue;
+    if (!check_name("migration file", name) || name.starts_with('/') ||
+        (name.contains('/') && !deep && name != kDrizzleJournal))
+      continue;
     if (!name.ends_with(".sql")) {
       listing.others.emplace(name, wanted_beside(name) ? std::string(content) : std::string());
       continue;
@@ -122,7 +126,8 @@ void require_one_of(const Script& script, const Listing& listing) {
       std::ranges::find_if(listing.files, [&](const SourceFile& f) { return f.path.string() == script.path; });
   require(file != listing.files.end(), "a script comes from a file", script.path);
   if (script.content != sha256_hex(script.text)) {
-    require(file->text.contains('$'), "a script's checksum is that of its text, unless something was filled in");
+    require(file->text.contains('$') || file->text.contains(kDrizzleBreakpoint),
+            "a script's checksum is that of its text, unless something was filled in");
     return;
   }
   require(file->text.contains(script.text), "a script is a part of its file", script.text);
@@ -223,14 +228,30 @@ SYZYGY_FUZZ_TARGET(markers) {
   require(marked->down->first_line == line_of(text, marked->up.text.size()) + 1, "the way down begins in its line");
 }
 
+SYZYGY_FUZZ_TARGET(journal) {
+  Listing listing;
+  std::string& text = listing.others[std::string(kDrizzleJournal)];
+  text = input;
+  const auto before = read_journal(listing);
+  if (!before) return require_well_said(before.error());
+  const auto longer = journal_with(listing, Dialect::kPostgres, {"0001_\"a\""}, Instant{});
+  if (!longer) return require_well_said(longer.error());
+  text = *longer;
+  const auto after = read_journal(listing);
+  require(after && after->size() == before->size() + 1, "the journal has one more entry", text);
+  require(after->back().tag == "0001_\"a\"", "the new entry is the last", text);
+  for (const JournalEntry& entry : *before) require(entry.when < after->back().when, "and the newest", text);
+}
+
 SYZYGY_FUZZ_TARGET(directory) {
   const auto [options, listing, choice] = directory_of(input);
   const auto migrations = read_listing(listing, options);
   if (!migrations) return require_well_said(migrations.error());
   require(!migrations->empty(), "a directory that is read has migrations");
+  const DirectoryOrder order(*migrations);
   for (std::size_t i = 0; i < migrations->size(); ++i) {
     const Migration& migration = (*migrations)[i];
-    if (i > 0) require(compare_ids((*migrations)[i - 1].id.value, migration.id.value) < 0, "migrations are in order");
+    if (i > 0) require(order.precedes((*migrations)[i - 1].id, migration.id), "migrations are in order");
     require(find_migration(*migrations, migration.id) == &migration, "a migration is found by its id");
     require_one_of(migration.up, listing);
     if (migration.down) require_one_of(*migration.down, listing);

@@ -123,7 +123,7 @@ TEST_F(ToolFormats, NodePgMigratesNumbersOfBothKinds) {
   write("20240131093000001_b.sql", "SELECT 2;\n");
   EXPECT_EQ(refusal_in(read_directory(directory_.path(), {})).message, "");
   write("20240131092959999_c.sql", "SELECT 3;\n");
-  EXPECT_THAT(refusal(), AllOf(HasSubstr("20240131092959999_c.sql"), HasSubstr("before 1706693400000")));
+  EXPECT_EQ(read("node-pg-migrate").front().id.value, "20240131092959999");
 }
 
 TEST_F(ToolFormats, Prisma) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/source/order.h"
 
 namespace syzygy::cli {
 namespace {
@@ -28,13 +29,18 @@ class AwaitedDirectory final : public Awaited {
     if (standing.empty() && !target.standing_all()) return Lack{{}, {}, true};
     if (known_ && standing == standing_ && target.standing_all() == all_) return *known_;
     const std::set<std::string, InOrder> ids(standing.begin(), standing.end());
-    const auto oldest = std::ranges::find_if_not(ids, has_no_number);
     std::vector<AppliedStep> applied;
     for (const std::string& id : standing) applied.push_back({StepId{id}, "", std::nullopt});
+    match_history(directory_, applied);
+    // The daemon keeps only the newest ids. Anything older than all of them is assumed to be applied.
+    const DirectoryOrder order(directory_);
+    std::optional<StepId> oldest;
+    for (const AppliedStep& step : applied) {
+      if (!has_no_number(step.id.value) && (!oldest || order.precedes(step.id, *oldest))) oldest = step.id;
+    }
     for (const Migration& migration : directory_) {
-      const std::string& id = migration.id.value;
-      // The daemon keeps only the newest ids. Anything older than all of them is assumed to be applied.
-      if (!target.standing_all() && !ids.contains(id) && oldest != ids.end() && compare_ids(id, *oldest) < 0)
+      if (!target.standing_all() && oldest && !ids.contains(migration.id.value) &&
+          order.precedes(migration.id, *oldest))
         applied.push_back({migration.id, "", std::nullopt});
     }
     auto lack = plan(applied);
@@ -44,6 +50,8 @@ class AwaitedDirectory final : public Awaited {
     known_ = *lack;
     return lack;
   }
+
+  [[nodiscard]] const std::vector<Migration>* directory() const override { return &directory_; }
 
  private:
   Result<Lack> plan(const std::vector<AppliedStep>& applied) {
@@ -66,7 +74,7 @@ class AwaitedDirectory final : public Awaited {
     return lack;
   }
 
-  const std::vector<Migration> directory_;
+  std::vector<Migration> directory_;
   PlanRequest request_;
   std::vector<std::string> standing_;
   bool all_ = false;
@@ -177,10 +185,7 @@ Lack lack_of(const MigrationPlan& plan) {
   Lack lack;
   lack.stages = stage_hints(plan);
   for (const PlannedStep& step : plan.steps) lack.steps.push_back(step.step.id.value);
-  for (const StepId& id : plan.not_in_directory) {
-    if (has_no_number(id.value) || (plan.last_known && compare_ids(id.value, plan.last_known->value) < 0)) continue;
-    if (lack.newer.empty() || compare_ids(id.value, lack.newer) > 0) lack.newer = id.value;
-  }
+  if (plan.newer) lack.newer = plan.newer->value;
   return lack;
 }
 

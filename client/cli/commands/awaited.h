@@ -32,6 +32,9 @@ class Awaited {
   // target's events to learn(), oldest first.
   [[nodiscard]] virtual bool learns() const { return false; }
   virtual void learn(const v1::Event& /*event*/) {}
+
+  // The awaited directory, with the ids that the last lacks() found; nullptr if there is none.
+  [[nodiscard]] virtual const std::vector<Migration>* directory() const { return nullptr; }
 };
 
 // The migrations of a directory that `request` (its stage, its --to) would apply to an empty history.

@@ -30,7 +30,7 @@ class DeployCheck {
 
   int by_directory() {
     std::vector<std::string> notes;
-    const auto directory = read_directory(s_.dir, source_options(s_, &notes));
+    auto directory = read_directory(s_.dir, source_options(s_, &notes));
     for (const std::string& note : notes) context_.reporter.say(note);
     if (!directory) return cannot_plan(directory.error());
     PlanRequest request = plan_request(s_);
@@ -54,16 +54,17 @@ class DeployCheck {
     get.set_target(s_.target);
     const auto seen = client_->get_target(get, call_bound());
     if (!seen) return refused(seen.error());
-    const auto lack = awaited_of(directory, plan)->lacks(seen->target());
+    const auto awaited = awaited_of(directory, plan);
+    const auto lack = awaited->lacks(seen->target());
     if (!lack) return cannot_plan(lack.error());
-    const auto manifest = manifest_of(directory, lack->stages);
+    const auto manifest = manifest_of(*awaited->directory(), lack->stages);
     if (!manifest) return cannot_list();
     v1::CheckReleaseRequest request;
     *request.mutable_manifest() = *manifest;
     return ask(std::move(request));
   }
 
-  [[nodiscard]] int with_database(const std::vector<Migration>& directory, const PlanRequest& plan) const {
+  [[nodiscard]] int with_database(std::vector<Migration>& directory, const PlanRequest& plan) const {
     HistoryReader reader(context_, directory, plan);
     const auto lack = reader.look();
     if (!reader.history()) return cannot_plan(lack.error());

@@ -6,7 +6,7 @@
 
 namespace syzygy::cli {
 
-HistoryReader::HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request)
+HistoryReader::HistoryReader(const Context& context, std::vector<Migration>& directory, PlanRequest request)
     : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
   request_.allow_out_of_order = true;
 }
@@ -25,6 +25,7 @@ Result<Lack> HistoryReader::look() {
   // An application may read the schema without having it first on its path.
   if (snapshot->other_schema && snapshot->other_schema->excluded)
     return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
+  match_history(directory_, migration::applied_steps(*snapshot));
   if (auto refusal =
           migration::refuses_unadopted(*snapshot, migration::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);

@@ -14,8 +14,8 @@ namespace syzygy::cli {
 
 class HistoryReader {
  public:
-  // `context` and `directory` must outlive it.
-  HistoryReader(const Context& context, const std::vector<Migration>& directory, PlanRequest request);
+  // `context` and `directory` must outlive it. look() calls match_history() on the directory.
+  HistoryReader(const Context& context, std::vector<Migration>& directory, PlanRequest request);
 
   // Connects if necessary, and reads the history. Errors: those of the database and of make_plan().
   Result<Lack> look();
@@ -25,7 +25,7 @@ class HistoryReader {
 
  private:
   const Context& context_;
-  const std::vector<Migration>& directory_;
+  std::vector<Migration>& directory_;
   PlanRequest request_;
   const migration::TargetOptions options_;
   std::unique_ptr<migration::Target> target_;

@@ -124,8 +124,9 @@ Result<std::vector<migration::KnownStep>> directory_for(const Settings& settings
                        "; rerun this command with --dir and the directory that contains that migration");
   };
   if (settings.dir.empty()) return needs_directory();
-  const auto directory = read_directory(settings.dir, source_options(settings));
+  auto directory = read_directory(settings.dir, source_options(settings));
   if (!directory) return std::unexpected(directory.error());
+  match_history(*directory, migration::applied_steps(snapshot));
   if (find_migration(*directory, step.id) == nullptr) return needs_directory();
   return migration::known_steps(*directory);
 }

@@ -233,7 +233,7 @@ class StepsWait {
 
   [[nodiscard]] int check(const Lack& lack) const {
     if (directory_ == nullptr) return kExitOk;
-    const auto manifest = manifest_of(*directory_, lack.stages);
+    const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), lack.stages);
     if (!manifest) return kExitOk;
     if (reader_ == nullptr) return check_image(context_, args_, *manifest, std::nullopt, client_);
     return check_image(context_, args_, *manifest, reader_->history(), client_);
@@ -360,7 +360,7 @@ int run_command(const Context& context, const WaitArgs& args) {
   }
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   std::vector<std::string> notes;
-  const auto directory = read_directory(s.dir, source_options(s, &notes));
+  auto directory = read_directory(s.dir, source_options(s, &notes));
   for (const std::string& note : notes) context.reporter.say(note);
   if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error().message);
   for (const std::string& why : unmatched(s.stages, *directory)) context.reporter.warn(why);

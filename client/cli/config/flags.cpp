@@ -211,7 +211,7 @@ void add_directory(Flags& flags, Settings& s) {
   flags.text("--dir", s.dir, "The migrations directory");
   flags.text("--format", s.format,
              "Migration format: golang-migrate, flyway, goose, dbmate, atlas, sqlx, prisma, diesel, supabase, "
-             "sql-migrate, tern, node-pg-migrate or plain [detected]");
+             "drizzle, refinery, sql-migrate, tern, node-pg-migrate or plain [detected]");
   flags.each("--placeholder", s.placeholders, "A Flyway placeholder as NAME=VALUE; overrides flyway.conf")
       ->check([](const std::string& value) {
         const auto equals = value.find('=');

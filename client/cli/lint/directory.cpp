@@ -70,9 +70,8 @@ Result<LintedDirectory> read_what_can_be_read(const std::string& directory, Sour
     for (Migration& other : *others) {
       if (!numbers.contains(other.id.value)) continue;
       firsts.insert(other.up.path);
-      const auto after = std::ranges::upper_bound(
-          read.migrations, other.id.value, [](const auto& a, const auto& b) { return compare_ids(a, b) < 0; },
-          [](const Migration& migration) { return migration.id.value; });
+      const auto is_twin = [&](const Migration& one) { return same_id(one.id, other.id); };
+      const auto after = std::find_if(read.migrations.rbegin(), read.migrations.rend(), is_twin).base();
       read.migrations.insert(after, std::move(other));
     }
   }

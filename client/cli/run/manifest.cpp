@@ -34,15 +34,20 @@ StageHints stage_hints(const MigrationPlan& plan) {
 std::optional<v1::Manifest> manifest_of(const std::vector<Migration>& directory, const StageHints& hints) {
   if (directory.size() > kPlanStepsMax) return std::nullopt;
   v1::Manifest manifest;
+  bool lowest = true;  // no later migration has an id below the floor
   for (const Migration& file : directory) {
     if (!check_name("step", file.id.value)) return std::nullopt;
     if (file.baseline || (manifest.floor().empty() && !file.repeatable)) manifest.set_floor(file.id.value);
+    if (file.baseline) lowest = true;
+    if (!file.repeatable && compare_ids(file.id.value, manifest.floor()) < 0) lowest = false;
     if (file.baseline) continue;
     v1::ListedStep& step = *manifest.add_steps();
     step.set_id(file.id.value);
     if (!file.up.cannot_run) step.set_checksum(listed_checksum(file.up.content));
     if (const auto hint = hints.find(file.id); hint != hints.end()) step.set_stage(stage_to_proto(hint->second));
   }
+  // The daemon compares ids by number, and would count every later migration below the floor as shipped.
+  if (!lowest) manifest.clear_floor();
   return manifest;
 }
 

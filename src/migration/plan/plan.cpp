@@ -12,6 +12,7 @@
 #include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_question.h"
 #include "migration/schema/search_path.h"
+#include "migration/source/order.h"
 #include "migration/sql/deduplication.h"
 #include "migration/sql/hidden_characters.h"
 #include "migration/sql/newer_syntax.h"
@@ -24,11 +25,7 @@ namespace {
 
 constexpr std::size_t kShownBytesMax = 160;  // of a statement, in messages
 
-struct ByValue {
-  bool operator()(const StepId& a, const StepId& b) const { return compare_ids(a.value, b.value) < 0; }
-};
-
-using AppliedById = std::map<StepId, const AppliedStep*, ByValue>;
+using AppliedById = std::map<StepId, const AppliedStep*, IdOrder>;
 
 std::unexpected<Error> refuse(std::string reason, std::string message, std::map<std::string, std::string> metadata) {
   return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message), std::move(metadata));
@@ -151,7 +148,7 @@ Result<void> check_syntax(const Script& script, const Read& read) {
 class Planner {
  public:
   Planner(const std::vector<Migration>& migrations, const PlanRequest& request)
-      : migrations_(migrations), replay_(request.quit), request_(request), stage_(request.stage) {}
+      : migrations_(migrations), order_(migrations), replay_(request.quit), request_(request), stage_(request.stage) {}
 
   Result<MigrationPlan> make(const std::vector<AppliedStep>& applied) {
     for (const AppliedStep& step : applied) applied_.emplace(step.id, &step);
@@ -160,12 +157,19 @@ class Planner {
                      "--to and --revert-to cannot be used together; pass only one");
     }
     for (const auto& [id, step] : applied_) {
-      if (find_migration(migrations_, id) == nullptr && !has_newer_text(id)) {
+      if (order_.find(id) == nullptr && !has_newer_text(id)) {
         result_.not_in_directory.push_back(step->id);
       }
     }
     for (const Migration& migration : migrations_) {
       if (!migration.repeatable) result_.last_known = migration.id;
+    }
+    for (const auto& [id, step] : applied_) {
+      if (!is_repeatable(id)) in_order_.push_back(step);
+    }
+    std::ranges::sort(in_order_, [&](const auto* a, const auto* b) { return order_.precedes(a->id, b->id); });
+    if (!in_order_.empty() && (!result_.last_known || order_.precedes(*result_.last_known, in_order_.back()->id))) {
+      result_.newer = in_order_.back()->id;
     }
     if (auto same = check_unchanged(); !same) return std::unexpected(same.error());
     auto done = request_.revert_to ? backwards() : forwards();
@@ -261,16 +265,41 @@ class Planner {
     StageDecision decision;
   };
 
+  // The applied migrations that the directory's order puts after `id`.
+  [[nodiscard]] std::span<const AppliedStep* const> applied_after(const StepId& id) const {
+    const auto first =
+        std::ranges::partition_point(in_order_, [&](const AppliedStep* one) { return !order_.precedes(id, one->id); });
+    return {first, in_order_.end()};
+  }
+
+  // To the release gate, a release contains every migration whose number is below its first one (manifest.h). So it
+  // would not hold back such a migration for the code that it breaks.
+  [[nodiscard]] Result<void> check_visible_to_gate(const Pending& pending) const {
+    const StepId& id = pending.migration->id;
+    const StepId& first = migrations_.front().id;
+    const bool hidden = IdOrder{}(id, first) && !applied_.empty() && same_id(applied_.begin()->first, first);
+    if (!hidden || pending.decision.stage == Stage::kPreDeploy || request_.first_deployment) return {};
+    return refuse("OUT_OF_ORDER",
+                  pending.migration->up.path + ": the number of migration " + id.value +
+                      " is lower than that of the first migration, " + first.value +
+                      ", so the release gate would not wait for the code that it may break; give it as many digits as "
+                      "that one, or apply it with --allow-out-of-order",
+                  {{"id", id.value}, {"file", pending.migration->up.path}, {"applied", first.value}});
+  }
+
   // Rejects a pending migration that precedes an applied one, as when a branch is merged late.
   [[nodiscard]] Result<void> check_order(const Pending& pending) const {
     if (request_.allow_out_of_order || pending.decision.source == StageSource::kNoStatements) return {};
+    if (auto visible = check_visible_to_gate(pending); !visible) return visible;
     const StepId& id = pending.migration->id;
+    if (pending.migration->any_order) return {};
     const AppliedStep* highest_step = nullptr;
     bool all_pre_deploy = true;
-    for (auto above = applied_.upper_bound(id); above != applied_.end(); ++above) {
-      if (is_repeatable(above->first)) continue;  // repeatable migrations sort last, whenever they ran
-      highest_step = above->second;
-      all_pre_deploy = all_pre_deploy && above->second->stage == Stage::kPreDeploy;
+    for (const AppliedStep* later : applied_after(id)) {
+      // Earlier versions applied every directory by number, and such a database must be able to continue.
+      if (!has_number(later->id) || IdOrder{}(later->id, id)) continue;
+      highest_step = later;
+      all_pre_deploy = all_pre_deploy && later->stage == Stage::kPreDeploy;
     }
     // If a pre-deploy plan deferred it, every later applied migration is pre-deploy.
     const bool may_have_waited =
@@ -403,9 +432,8 @@ class Planner {
   Result<void> forwards() {
     std::size_t count = migrations_.size();
     if (request_.to) {
-      const Migration* last = find_migration(migrations_, *request_.to);
-      if (last == nullptr)
-        last = find_migration(migrations_, StepId{request_.to->value + std::string(kBaselineSuffix)});
+      const Migration* last = order_.find(*request_.to);
+      if (last == nullptr) last = order_.find(StepId{request_.to->value + std::string(kBaselineSuffix)});
       if (last == nullptr) return unknown_step("--to", *request_.to);
       count = static_cast<std::size_t>(last - migrations_.data()) + 1;
       // Flyway's B3__ also brings a database to version 3.
@@ -472,7 +500,7 @@ class Planner {
   // The deferred migrations and their dependents. `reasons` maps each to the deferred migration that blocks it,
   // directly or not.
   struct Blocked {
-    std::map<StepId, const Pending*, ByValue> reasons;
+    std::map<StepId, const Pending*, IdOrder> reasons;
     std::vector<const Pending*> in_order;
     Footprints touched;
   };
@@ -596,6 +624,7 @@ class Planner {
     if (auto closed = check_access(pending, false); !closed) return closed;
     result_.steps.push_back(planned(migration, migration.id, Direction::kUp, migration.up, std::move(pending.read),
                                     pending.decision, stage_));
+    result_.steps.back().overtakes = !result_.held_back.empty();
     return {};
   }
 
@@ -603,18 +632,18 @@ class Planner {
   // ------------------------------------------------------------------------------------------------------
 
   Result<void> backwards() {
-    const bool named = find_migration(migrations_, *request_.revert_to) != nullptr;
+    const bool named = order_.find(*request_.revert_to) != nullptr;
     const bool everything =
         !named && (request_.revert_to->value == "zero" || same_id(*request_.revert_to, StepId{"0"}));
     if (!named && !everything) {
       return unknown_step("--revert-to", *request_.revert_to);
     }
-    const auto floor = everything ? applied_.begin() : applied_.upper_bound(*request_.revert_to);
+    // A repeatable migration is never reverted: its next version replaces it.
+    const auto reverted =
+        everything ? std::span<const AppliedStep* const>(in_order_) : applied_after(*request_.revert_to);
     Left left;
-    for (auto entry = applied_.end(); entry != floor;) {
-      --entry;
-      if (is_repeatable(entry->first)) continue;  // never reverted: its next version replaces it
-      if (auto done = revert(*entry->second, left); !done) return done;
+    for (auto step = reverted.rbegin(); step != reverted.rend(); ++step) {
+      if (auto done = revert(**step, left); !done) return done;
     }
     return {};
   }
@@ -668,7 +697,7 @@ class Planner {
   }
 
   Result<void> revert(const AppliedStep& applied, Left& left) {
-    const Migration* found = find_migration(migrations_, applied.id);
+    const Migration* found = order_.find(applied.id);
     if (found == nullptr) {
       return refuse(
           "REVERT_NOT_IN_DIRECTORY",
@@ -732,6 +761,7 @@ class Planner {
   }
 
   const std::vector<Migration>& migrations_;
+  DirectoryOrder order_;
   SqliteReplay replay_;
   std::vector<std::vector<Analysis>> effects_;  // of SQLite, by migration
   Schema schema_;                               // after the first `decided_` migrations
@@ -742,11 +772,19 @@ class Planner {
   const PlanRequest& request_;
   PlanStage stage_;  // as requested, or kAll: see forwards()
   AppliedById applied_;
-  std::optional<std::size_t> start_;  // see begins_with()
+  std::vector<const AppliedStep*> in_order_;  // in the directory's order, without repeatable migrations
+  std::optional<std::size_t> start_;          // see begins_with()
   MigrationPlan result_;
 };
 
 }  // namespace
+
+void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied) {
+  std::vector<RecordedId> history;
+  history.reserve(applied.size());
+  for (const AppliedStep& step : applied) history.push_back({step.id.value, step.content});
+  assign_ids(migrations, history);
+}
 
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request) {

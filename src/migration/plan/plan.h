@@ -53,6 +53,7 @@ struct PlannedStep {
   std::vector<Analysis> analyses;     // of the statements, at the same positions
   bool no_transaction = false;        // runs outside a transaction; then step.atomic is false
   StageDecision decision;
+  bool overtakes = false;  // an earlier migration of the directory is deferred
 };
 
 struct HeldBack {
@@ -70,13 +71,17 @@ struct MigrationPlan {
   std::vector<PlannedStep> steps;
   std::vector<HeldBack> held_back;       // excluded by the requested stage
   std::vector<StepId> not_in_directory;  // applied but not in the directory; normal for an older image
-  std::optional<StepId> last_known;      // the directory's highest id: what a visit reports
+  std::optional<StepId> last_known;      // the directory's last id: what a visit reports
+  std::optional<StepId> newer;           // the last of not_in_directory, if it follows all of the directory
 };
 
-// REQUIRES: `migrations` as read_directory() gives them. Errors: kFailedPrecondition or kInvalidArgument; reasons
-// STEP_CHANGED, OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages), PLAN_AMBIGUOUS, STEP_UNKNOWN,
-// DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to and revert_to together, too many steps),
-// STOPPED (kCancelled), and those of splitting and transactions.
+// Gives migrations that share a number the ids under which they were applied (assign_ids()).
+void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied);
+
+// REQUIRES: `migrations` as read_directory() gives them, after match_history(). Errors: kFailedPrecondition or
+// kInvalidArgument; reasons STEP_CHANGED, OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages),
+// PLAN_AMBIGUOUS, STEP_UNKNOWN, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to and
+// revert_to together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 

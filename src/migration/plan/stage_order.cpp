@@ -7,9 +7,7 @@ namespace syzygy {
 Result<void> check_stage_order(const MigrationPlan& plan, const CommandFlags& flags) {
   if (plan.plan.stage != PlanStage::kPostDeploy || plan.held_back.empty()) return {};
   const HeldBack& pending = plan.held_back.front();
-  const auto overtaking = std::ranges::find_if(plan.steps, [&](const PlannedStep& step) {
-    return step.step.direction == Direction::kUp && compare_ids(step.step.id.value, pending.id.value) > 0;
-  });
+  const auto overtaking = std::ranges::find_if(plan.steps, &PlannedStep::overtakes);
   if (overtaking == plan.steps.end()) return {};
   return failure(ErrorCode::kFailedPrecondition, "PRE_DEPLOY_PENDING",
                  "post-deploy migration " + overtaking->step.id.value + " cannot run while the earlier pre-deploy " +

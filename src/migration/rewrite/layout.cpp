@@ -9,6 +9,7 @@
 #include "migration/plan/footprint.h"
 #include "migration/rewrite/chunks.h"
 #include "migration/schema/replay.h"
+#include "migration/source/drizzle.h"
 
 namespace syzygy {
 namespace {
@@ -17,18 +18,6 @@ constexpr std::string_view kBom = "\xEF\xBB\xBF";
 
 // --- numbers
 // ---------------------------------------------------------------------------------------------------------------
-
-// The next number, with at least the same width.
-std::string next_number(std::string number) {
-  for (std::size_t i = number.size(); i-- > 0;) {
-    if (number[i] != '9') {
-      ++number[i];
-      return number;
-    }
-    number[i] = '0';
-  }
-  return "1" + number;
-}
 
 // Checks that the parts after the first can run after all later migrations.
 Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migrations, const Migration& migration,
@@ -63,45 +52,40 @@ Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migratio
   return {};
 }
 
-Result<std::vector<std::string>> free_numbers(std::string_view format, Dialect dialect,
+Result<std::vector<std::string>> free_numbers(const Listing& listing, const Format& format, Dialect dialect,
                                               const std::vector<Migration>& migrations, const Migration& migration,
                                               const std::vector<SplitPart>& parts) {
   const std::size_t count = parts.size() - 1;
-  const Migration* next = nullptr;
-  const Migration* last = &migration;
-  for (const Migration* one = &migration + 1; one < migrations.data() + migrations.size(); ++one) {
-    if (one->repeatable) continue;
-    if (next == nullptr) next = one;
-    last = one;
-  }
-  const auto before_next = [&](const std::string& number) {
-    return next == nullptr || compare_ids(number, next->id.value) < 0;
-  };
   std::vector<std::string> numbers;
-  const bool versions = format == "flyway";
-  if (versions && next != nullptr) {
-    for (std::size_t i = 1; i <= count; ++i) numbers.push_back(migration.id.value + "." + std::to_string(i));
-    const bool fits = std::ranges::all_of(numbers, [&](const std::string& number) {
-      return before_next(number) && find_migration(migrations, StepId{number}) == nullptr;
-    });
-    if (fits) return numbers;
+  if (count == 0) return numbers;
+  const Migration* const end = migrations.data() + migrations.size();
+  const Migration* next = std::find_if(&migration + 1, end, [](const Migration& one) { return !one.repeatable; });
+  // Fills `numbers`, and returns whether they are unused and run in that order between `after` and `before`.
+  const auto follow = [&](std::string after, std::string number, const Migration* before) {
     numbers.clear();
-  }
-  const auto follow = [&](std::string number) {
-    const auto tail = number.find_last_not_of("0123456789") + 1;
-    for (std::size_t i = 0; i < count; ++i) {
-      number = number.substr(0, tail) + next_number(number.substr(tail));
+    for (; numbers.size() < count; after = std::exchange(number, next_version(number))) {
+      if (!runs_before(format, after, number) || find_migration(migrations, StepId{number}) != nullptr) return false;
       numbers.push_back(number);
     }
+    return before == end || runs_before(format, after, before->id.value);
   };
-  follow(migration.id.value);
-  if (count == 0 || before_next(numbers.back())) return numbers;
-  if (auto checked = check_moved(dialect, migrations, migration, parts); !checked) {
-    return std::unexpected(checked.error());
+  if (next != end) {
+    // Drizzle's journal has no room between two entries.
+    if (const std::string own = version_of(migration); !own.empty() && &format != &kDrizzle) {
+      if (&format == &kFlyway && follow(own, own + ".1", next)) return numbers;
+      if (follow(own, next_version(own), next)) return numbers;
+    }
+    if (auto checked = check_moved(dialect, migrations, migration, parts); !checked) {
+      return std::unexpected(checked.error());
+    }
   }
-  numbers.clear();
-  follow(last->id.value);
-  return numbers;
+  const auto last = last_version(listing, format, migrations);
+  if (!last) return std::unexpected(last.error());
+  if (follow(*last, last->empty() ? "0000" : next_version(*last), end)) return numbers;
+  return failure(ErrorCode::kFailedPrecondition, "SPLIT_NO_NUMBER",
+                 migration.up.path + ": the numbers after " + *last +
+                     " would not run in order; give the migration a number with more digits, and split again",
+                 {{"file", migration.up.path}});
 }
 
 // --- texts
@@ -140,12 +124,27 @@ std::string with_brackets(Dialect dialect, const std::string& text, const std::s
   return bracketed + chunks.rest;
 }
 
-constexpr const char* kOfGoose = "-- +goose ";
-constexpr const char* kOfSqlMigrate = "-- +migrate ";
+// Drizzle sends the text between two breakpoints as one query, which SQLite limits to one statement.
+std::string with_breakpoints(Dialect dialect, std::string text) {
+  for (auto at = text.find(kDrizzleBreakpoint); at != std::string::npos; at = text.find(kDrizzleBreakpoint, at)) {
+    const bool whole_line = (at == 0 || text[at - 1] == '\n') && text[at + kDrizzleBreakpoint.size()] == '\n';
+    text.erase(at, kDrizzleBreakpoint.size() + (whole_line ? 1 : 0));
+  }
+  const auto statements = split_statements(dialect, text, "");
+  if (!statements) return text;
+  const Chunks chunks = cut_chunks(dialect, text, *statements);
+  std::string separated = chunks.header;
+  for (const Chunk& chunk : chunks.statements) {
+    if (&chunk != &chunks.statements.front())
+      separated = ended(std::move(separated)) + std::string(kDrizzleBreakpoint) + "\n";
+    separated += chunk.text();
+  }
+  return separated + chunks.rest;
+}
 
 class Layout {
  public:
-  Layout(const Listing& listing, std::string_view format, Dialect dialect, const std::vector<Migration>& migrations,
+  Layout(const Listing& listing, const Format& format, Dialect dialect, const std::vector<Migration>& migrations,
          const Migration& migration, const std::vector<SplitPart>& parts)
       : listing_(listing),
         format_(format),
@@ -155,7 +154,7 @@ class Layout {
         parts_(parts) {}
 
   Result<std::vector<LaidFile>> files() {
-    auto numbers = free_numbers(format_, dialect_, migrations_, migration_, parts_);
+    auto numbers = free_numbers(listing_, format_, dialect_, migrations_, migration_, parts_);
     if (!numbers) return std::unexpected(numbers.error());
     numbers->insert(numbers->begin(), migration_.id.value);
     const SourceFile* up = file_of(migration_.up.path);
@@ -174,16 +173,18 @@ class Layout {
       const std::string name = i == 0 ? up->name : renamed(up->name, (*numbers)[i], ending);
       const std::string depends = depends_marker(migration_, earlier);
       add(name, up_text(part, depends, !down_apart && migration_.down.has_value()), i == 0 ? up : nullptr, *up);
-      if (format_ == "flyway") add_settings(*up, name, part.no_transaction);
+      if (&format_ == &kFlyway) add_settings(*up, name, part.no_transaction);
       if (down_apart) {
         const SourceFile* down = file_of(migration_.down->path);
         const std::string down_name = i == 0 ? down->name : renamed(down->name, (*numbers)[i], ending);
         add(down_name, down_text(part), i == 0 ? down : nullptr, *down);
-        if (format_ == "flyway") add_settings(*down, down_name, part.down_no_transaction);
+        if (&format_ == &kFlyway) add_settings(*down, down_name, part.down_no_transaction);
       }
       earlier.push_back((*numbers)[i]);
     }
-    if (format_ == "atlas") add_sums();
+    if (auto listed = add_index(listing_, format_, dialect_, Instant{}, files_); !listed) {
+      return std::unexpected(listed.error());
+    }
     return std::move(files_);
   }
 
@@ -197,7 +198,8 @@ class Layout {
   // "0007_drop_email.up.sql" -> "0008_drop_email_post_deploy.up.sql"
   [[nodiscard]] std::string renamed(const std::string& name, const std::string& number,
                                     const std::string& ending) const {
-    if (format_ == "prisma" || format_ == "diesel") {  // the folder has the number: "20240131093000_a/migration.sql"
+    const bool prefixed = &format_ == &kFlyway || &format_ == &kRefinery;
+    if (!prefixed && name.contains('/')) {  // the folder has the number: "20240131093000_a/migration.sql"
       const auto end = name.find('/');
       const auto cut = std::min(name.find('_'), end);
       return number + name.substr(cut, end - cut) + ending + name.substr(end);
@@ -205,7 +207,7 @@ class Layout {
     const auto slash = name.find_last_of('/') + 1;  // 0 where there is none
     std::string base = name.substr(slash);
     std::string prefix;
-    if (format_ == "flyway") {
+    if (prefixed) {
       prefix = base.substr(0, 1);
       base.erase(0, base.find("__"));
     } else {
@@ -219,56 +221,20 @@ class Layout {
   }
 
   [[nodiscard]] std::string up_text(const SplitPart& part, const std::string& depends, bool with_down) const {
-    const std::string markers = stage_marker(part) + depends;
-    const std::string outside(part.no_transaction ? kOutside : "");
-    const std::string down_outside(part.down_no_transaction ? kOutside : "");
-    const std::string up = ended(part.up);
-    if (format_ == "goose") {
-      const bool none =
-          part.no_transaction || (with_down && part.down_no_transaction);  // one goose setting covers both
-      std::string text = (none ? "-- +goose NO TRANSACTION\n" : "") + std::string("-- +goose Up\n") + markers +
-                         with_brackets(dialect_, up, kOfGoose);
-      if (with_down) text += "\n-- +goose Down\n" + with_brackets(dialect_, part.down, kOfGoose);
-      return text;
-    }
-    if (format_ == "sql-migrate") {
-      const auto section = [&](const char* name, bool none, const std::string& body) {
-        return kOfSqlMigrate + std::string(name) + (none ? " notransaction\n" : "\n") + body;
-      };
-      std::string text = section("Up", part.no_transaction, markers + with_brackets(dialect_, up, kOfSqlMigrate));
-      if (!with_down) return text;
-      return text + "\n" + section("Down", part.down_no_transaction, with_brackets(dialect_, part.down, kOfSqlMigrate));
-    }
-    if (format_ == "tern") {
-      const auto section = [](bool none, const std::string& body) {
-        return (none ? "---- tern: disable-tx ----\n" : "") + body;
-      };
-      std::string text = section(part.no_transaction, markers + up);
-      if (!with_down) return text;
-      return text + "\n---- create above / drop below ----\n\n" + section(part.down_no_transaction, part.down);
-    }
-    if (format_ == "node-pg-migrate") {  // it has no directive for this
-      const std::string text = "-- Up Migration\n" + markers + outside + up;
-      return with_down ? text + "\n-- Down Migration\n" + down_outside + part.down : text;
-    }
-    if (format_ == "dbmate") {
-      std::string text =
-          std::string("-- migrate:up") + (part.no_transaction ? " transaction:false" : "") + "\n" + markers + up;
-      if (with_down) {
-        text += std::string("\n-- migrate:down") + (part.down_no_transaction ? " transaction:false" : "") + "\n" +
-                part.down;
-      }
-      return text;
-    }
-    if (format_ == "atlas") return (part.no_transaction ? "-- atlas:txmode none\n\n" : "") + markers + up;
-    const bool marked = format_ != "flyway";  // Flyway uses a setting instead
-    std::string text = markers + (marked ? outside : "") + up;
-    if (with_down) text += "\n-- syzygy:down\n" + down_outside + part.down;
-    return text;
+    const Section up{delimited(ended(part.up)), part.no_transaction, stage_marker(part) + depends};
+    if (!with_down) return migration_text(format_.name, up, std::nullopt);
+    return migration_text(format_.name, up, Section{delimited(part.down), part.down_no_transaction});
+  }
+
+  // With the marks by which the tool finds the ends of the statements.
+  [[nodiscard]] std::string delimited(const std::string& sql) const {
+    if (&format_ == &kGoose) return with_brackets(dialect_, sql, "-- +goose ");
+    if (&format_ == &kSqlMigrate) return with_brackets(dialect_, sql, "-- +migrate ");
+    return &format_ == &kDrizzle ? with_breakpoints(dialect_, sql) : sql;
   }
 
   [[nodiscard]] std::string down_text(const SplitPart& part) const {
-    const std::string outside(part.down_no_transaction && format_ != "flyway" ? kOutside : "");
+    const std::string outside(part.down_no_transaction && &format_ != &kFlyway ? kOutside : "");
     return outside + (part.down.empty() ? "-- Nothing to revert.\n" : part.down);
   }
 
@@ -305,19 +271,8 @@ class Layout {
     files_.push_back({name + ".conf", text, replaces, replaces ? there->second : ""});
   }
 
-  void add_sums() {
-    Listing after = listing_;
-    for (const LaidFile& file : files_) {
-      std::erase_if(after.files, [&](const SourceFile& old) { return old.name == file.name; });
-      after.files.push_back({file.name, listing_.path / file.name, file.bytes, {}});
-    }
-    std::ranges::sort(after.files, {}, &SourceFile::name);
-    const auto old = listing_.others.find("atlas.sum");
-    files_.push_back({"atlas.sum", atlas_sum(after), true, old == listing_.others.end() ? "" : old->second});
-  }
-
   const Listing& listing_;
-  std::string_view format_;
+  const Format& format_;
   Dialect dialect_;
   const std::vector<Migration>& migrations_;
   const Migration& migration_;
@@ -330,7 +285,9 @@ class Layout {
 Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view format, Dialect dialect,
                                       const std::vector<Migration>& migrations, const Migration& migration,
                                       const std::vector<SplitPart>& parts) {
-  return Layout(listing, format, dialect, migrations, migration, parts).files();
+  const auto chosen = choose_format(listing, std::string(format));
+  if (!chosen) return std::unexpected(chosen.error());
+  return Layout(listing, **chosen, dialect, migrations, migration, parts).files();
 }
 
 }  // namespace syzygy

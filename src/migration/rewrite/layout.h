@@ -11,18 +11,12 @@
 #include "migration/rewrite/split.h"
 #include "migration/source/formats.h"
 #include "migration/source/source.h"
+#include "migration/source/writing.h"
 
 namespace syzygy {
 
-struct LaidFile {
-  std::string name;  // within the directory: "0008_drop_email_post_deploy.sql"
-  std::string bytes;
-  bool replaces = false;
-  std::string was;  // the previous contents
-};
-
 // REQUIRES: `migrations` are those of the listing, `migration` one of them, parts not empty. Errors
-// (kFailedPrecondition): reason SPLIT_NO_NUMBER.
+// (kFailedPrecondition): reason SPLIT_NO_NUMBER, and those of writing.h.
 Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view format, Dialect dialect,
                                       const std::vector<Migration>& migrations, const Migration& migration,
                                       const std::vector<SplitPart>& parts);

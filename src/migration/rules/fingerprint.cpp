@@ -131,6 +131,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
     {" is not allowed in a .down.sql file, which is already the down migration",
      " has no place in a .down.sql file, which is the way back as a whole"},
     {" is not allowed ", " has no place "},
+    {". For refinery, where a U file is an up migration, pass --format refinery", ""},
     {"this is a down migration, but there is no ", "there is a way back, but no "},
     {"in this format the down migration is the file ", "in this format the way back is the file "},
     {", which has no down migrations", ", which has no way back: its migrations only go forwards"},

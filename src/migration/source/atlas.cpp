@@ -224,9 +224,10 @@ std::string atlas_sum(const Listing& listing) {
   return text;
 }
 
-const Format kAtlas{
-    .name = "atlas", .recognises = recognises_atlas, .read = read_atlas, .wants = [](std::string_view name) {
-      return name == kSumFile;
-    }};
+const Format kAtlas{.name = "atlas",
+                    .recognises = recognises_atlas,
+                    .read = read_atlas,
+                    .wants = [](std::string_view name) { return name == kSumFile; },
+                    .order = Order::kText};
 
 }  // namespace syzygy

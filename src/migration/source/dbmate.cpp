@@ -105,9 +105,7 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
       note_skipped(options, file.path, "dbmate reads only names that begin with a number");
       continue;
     }
-    std::string_view title = std::string_view(file.name).substr(digits, file.name.size() - 4 - digits);
-    if (title.starts_with('_') || title.starts_with('-')) title.remove_prefix(1);
-    const NumberedName named{file.name.substr(0, digits), std::string(title)};
+    const NumberedName named = any_name(std::string_view(file.name).substr(0, file.name.size() - 4));
     migrations.push_back(read_or_only_known(file, named, [&]() -> Result<Migration> {
       const auto sections = cut(file);
       if (!sections) return std::unexpected(sections.error());
@@ -119,6 +117,6 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
 
 }  // namespace
 
-const Format kDbmate{"dbmate", recognises_dbmate, read_dbmate};
+const Format kDbmate{.name = "dbmate", .recognises = recognises_dbmate, .read = read_dbmate, .order = Order::kText};
 
 }  // namespace syzygy

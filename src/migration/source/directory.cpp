@@ -3,7 +3,9 @@
 #include <system_error>
 
 #include "base/name.h"
+#include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
+#include "migration/source/order.h"
 #include "migration/source/other_tools.h"
 #include "migration/source/source.h"
 #include "migration/source/text.h"
@@ -49,6 +51,9 @@ class Lister {
                     "this is a file, not a migrations directory; pass its directory with --dir");
     }
     if (auto done = folder(listing_.path, "", 0); !done) return std::unexpected(done.error());
+    if (const fs::directory_entry journal(listing_.path / kDrizzleJournal, error); !deep_ && journal.exists(error)) {
+      if (auto done = take(journal, std::string(kDrizzleJournal)); !done) return std::unexpected(done.error());
+    }
     std::ranges::sort(listing_.files, {}, &SourceFile::name);  // so that the same directory always gives the same error
     return std::move(listing_);
   }
@@ -95,7 +100,7 @@ class Lister {
                     "the directory holds more than " + std::to_string(2 * kMigrationsMax) +
                         " files (the limit); squash the old ones into one, or give another --dir");
     }
-    if (ending != ".sql") {
+    if (ending != ".sql" || holds_sql(entry)) {
       auto bytes = wanted_beside(name) ? read(entry.path()) : Result<std::string>("");
       if (!bytes) return std::unexpected(bytes.error());
       listing_.others.emplace(holds_sql(entry) ? name + "/" : name, std::move(*bytes));
@@ -157,24 +162,56 @@ class Lister {
   Listing listing_;
 };
 
-// Checks that dependencies name earlier migrations of the directory, and normalises their spelling.
+// Checks that dependencies name earlier migrations of the directory, and normalises their spelling. A shared number
+// names every earlier migration that has it, because which of them has it as its id depends on the history.
 Result<void> resolve_depends(std::vector<Migration>& migrations) {
-  for (std::size_t i = 0; i < migrations.size(); ++i) {
-    if (!migrations[i].depends) continue;
-    for (StepId& id : *migrations[i].depends) {
-      const Migration* found = find_migration(migrations, id);
+  std::multimap<StepId, const Migration*, IdOrder> named;
+  for (const Migration& migration : migrations) {
+    named.emplace(migration.number.empty() ? migration.id : StepId{migration.number}, &migration);
+    if (!migration.number.empty()) named.emplace(long_id(migration), &migration);
+  }
+  for (Migration& migration : migrations) {
+    if (!migration.depends) continue;
+    std::vector<StepId> resolved;
+    for (const StepId& id : *migration.depends) {
       const auto refuse_id = [&](const std::string& why) {
         return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_MARKER",
-                       migrations[i].up.path + ": -- syzygy:depends names " + printable(id.value) + ", " + why,
-                       {{"path", migrations[i].up.path}});
+                       migration.up.path + ": -- syzygy:depends names " + printable(id.value) + ", " + why,
+                       {{"path", migration.up.path}});
       };
-      if (found == nullptr) return refuse_id("which is not in this directory; use a migration's number");
-      if (found >= &migrations[i]) {
+      auto [found, end] = named.equal_range(id);
+      if (found == end) return refuse_id("which is not in this directory; use a migration's number");
+      if (found->second >= &migration) {
         return refuse_id("which does not come before it; a migration can only depend on earlier ones");
       }
-      id = found->id;
+      for (; found != end && found->second < &migration; ++found) resolved.push_back(found->second->id);
     }
+    migration.depends = std::move(resolved);
   }
+  return {};
+}
+
+// Puts the migrations in the format's order, and gives each an id of its own.
+Result<void> order_and_identify(std::vector<Migration>& migrations, const Format& format) {
+  if (format.order == Order::kNumber) {
+    std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
+      const auto order = compare_ids(a.id.value, b.id.value);
+      return order != 0 ? order < 0 : a.up.path < b.up.path;
+    });
+  }
+  std::map<StepId, const Migration*, IdOrder> seen;
+  for (Migration& migration : migrations) {
+    migration.text_order = format.order == Order::kText;
+    if (format.shares_numbers && has_number(migration.id)) migration.number = migration.id.value;
+    const auto [first, is_new] = seen.emplace(migration.number.empty() ? migration.id : long_id(migration), &migration);
+    if (!is_new) return two_of_one_number(migration.id.value, first->second->up.path, migration.up.path);
+  }
+  // Dependencies are resolved to ids that are unique, which assign_ids() then shortens.
+  for (Migration& migration : migrations) {
+    if (!migration.number.empty()) migration.id = long_id(migration);
+  }
+  if (auto resolved = resolve_depends(migrations); !resolved) return resolved;
+  assign_ids(migrations);
   return {};
 }
 
@@ -217,6 +254,12 @@ std::vector<SourceFile> find_settings(const fs::path& directory, const std::vect
 
 Result<Listing> list_files(const fs::path& directory, const SourceOptions& options) {
   const auto list = [&](bool deep) { return Lister(directory, deep, options.leave_out).list(); };
+  if (options.format == kPlain.name) {
+    auto listing = list(false);
+    if (!listing || !listing->files.empty()) return listing;
+    auto deep = list(true);
+    return deep && kDiesel.recognises(*deep) ? std::move(deep) : std::move(listing);
+  }
   if (!options.format.empty()) {
     return list(std::ranges::any_of(
         formats(), [&](const Format* format) { return format->folders && format->name == options.format; }));
@@ -231,10 +274,16 @@ Result<Listing> list_files(const fs::path& directory, const SourceOptions& optio
         listing.files, [](const SourceFile& file) { return file.name.front() >= '0' && file.name.front() <= '9'; });
   };
   auto listing = list(false);
-  if (!listing || (has_numbers(*listing) && !lies_in_folders(*listing))) return listing;
+  if (!listing || ((has_numbers(*listing) || kDrizzle.recognises(*listing)) && !lies_in_folders(*listing)))
+    return listing;
   auto deep = list(true);
   if (!deep || lies_in_folders(*deep)) return deep;
   return listing;
+}
+
+// Hasura has NAME/up.sql without Diesel's dashes, in a folder for each database.
+bool may_be_hasura(const Listing& listing) {
+  return listing.files.empty() || (kDiesel.recognises(listing) && !is_certain(kDiesel, listing));
 }
 
 // tern's files can include templates from subfolders.
@@ -260,9 +309,14 @@ Result<Listing> list_directory(const fs::path& directory, const SourceOptions& o
   };
   if (is(kFlyway)) {
     listing->settings = find_settings(directory, {"flyway.conf", "flyway.toml", "flyway.user.toml"});
+    if (options.format.empty() && listing->settings.empty()) {
+      listing->settings = find_settings(directory, {"refinery.toml"});
+    }
   } else if (is(kTern)) {
     listing->settings = find_settings(directory, {"tern.conf"});
     take_templates(directory, options, *listing);
+  } else if (options.format.empty() && may_be_hasura(*listing)) {
+    listing->settings = find_settings(directory, {"config.yaml"});
   }
   return listing;
 }
@@ -275,9 +329,7 @@ Result<std::vector<Migration>> read_directory(const fs::path& directory, const S
 
 Result<std::vector<Migration>> read_listing(const Listing& listing, const SourceOptions& options) {
   const fs::path& directory = listing.path;
-  if (options.format.empty() || listing.files.empty()) {
-    if (auto refused = refuse_other_tool(listing)) return std::unexpected(std::move(*refused));
-  }
+  if (auto refused = refuse_other_tool(listing, options)) return std::unexpected(std::move(*refused));
   if (listing.files.empty()) {
     return refuse(
         ErrorCode::kFailedPrecondition, "MIGRATIONS_EMPTY", directory.string(),
@@ -293,21 +345,12 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
                   "no file in the directory has a name that " + std::string((*format)->name) +
                       " reads, such as 0001_name.sql or 0001_name.up.sql; rename the files, or check --dir");
   }
-  std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
-    const auto order = compare_ids(a.id.value, b.id.value);
-    return order != 0 ? order < 0 : a.up.path < b.up.path;
-  });
-  for (std::size_t i = 1; i < migrations->size(); ++i) {
-    const Migration& before = (*migrations)[i - 1];
-    const Migration& here = (*migrations)[i];
-    if (same_id(before.id, here.id)) return two_of_one_number(here.id.value, before.up.path, here.up.path);
-  }
   if (migrations->size() > kMigrationsMax) {
     return refuse(ErrorCode::kResourceExhausted, "MIGRATIONS_TOO_LARGE", directory.string(),
                   "the directory holds " + std::to_string(migrations->size()) + " migrations; the limit is " +
                       std::to_string(kMigrationsMax) + "; squash the old ones into one");
   }
-  if (auto resolved = resolve_depends(*migrations); !resolved) return std::unexpected(resolved.error());
+  if (auto done = order_and_identify(*migrations, **format); !done) return std::unexpected(done.error());
   return migrations;
 }
 

@@ -43,6 +43,14 @@ bool recognises_flyway(const Listing& listing) {
   return std::ranges::any_of(listing.files, [](const SourceFile& file) { return parse(file.name).has_value(); });
 }
 
+// refinery has V and U files too, but only with whole numbers.
+bool certainly_flyway(const Listing& listing) {
+  return !listing.settings.empty() || std::ranges::any_of(listing.files, [](const SourceFile& file) {
+    const auto name = parse(file.name);
+    return name && (name->prefix == 'R' || name->prefix == 'B' || name->version.contains('.'));
+  });
+}
+
 // As Flyway computes it: CRC32 over the lines, without their ends; a signed number.
 std::string checksum(std::string_view text) {
   boost::crc_32_type crc;
@@ -261,7 +269,10 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     migration.name = name->description;
     migration.script = file.name;
     migration.checksum = checksum(name->prefix == 'R' && !marked.up.cannot_run ? marked.up.text : file.text);
-    if (name->prefix == 'V') migration.checksum += refinery_sum(name->description, name->version, file.raw());
+    if (name->prefix == 'V') {
+      migration.checksum += refinery_sum(name->description, name->version, file.raw()) +
+                            refinery_int8_sum(name->description, name->version, file.raw());
+    }
     if (name->prefix == 'R') {
       // Each version is a separate migration, so a changed file is pending again.
       migration.id = StepId{"R__" + name->description + "@" + marked.up.content.substr(0, 12)};
@@ -293,7 +304,8 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
     if (up == found.end() && skipped.contains(version)) continue;
     if (up == found.end()) {
       return bad_name(*down.first, "this is a down migration, but there is no V" + version +
-                                       "__....sql that it belongs to; add that file, or remove this one");
+                                       "__....sql that it belongs to; add that file, or remove this one. For refinery, "
+                                       "where a U file is an up migration, pass --format refinery");
     }
     up->second.down = std::move(down.second);
   }
@@ -308,7 +320,10 @@ Result<std::vector<Migration>> read_flyway(const Listing& listing, const SourceO
 
 Project project_of(const Listing& listing, const SourceOptions& options) {
   Project project;
-  if (const auto format = choose_format(listing, options.format)) project.format = (*format)->name;
+  if (const auto format = choose_format(listing, options.format)) {
+    project.format = (*format)->name;
+    project.certain = !options.format.empty() || is_certain(**format, listing);
+  }
   if (project.format != kFlyway.name) return project;
   if (const auto settings = directory_settings(listing, options)) project.schemas = schemas_of(*settings);
   return project;
@@ -318,6 +333,7 @@ const Format kFlyway{.name = "flyway",
                      .recognises = recognises_flyway,
                      .read = read_flyway,
                      .folders = true,
-                     .wants = [](std::string_view name) { return name.ends_with(".sql.conf"); }};
+                     .wants = [](std::string_view name) { return name.ends_with(".sql.conf"); },
+                     .certain = certainly_flyway};
 
 }  // namespace syzygy

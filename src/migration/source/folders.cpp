@@ -2,9 +2,11 @@
 // 2024-01-31-093000_name/up.sql, down.sql, and run_in_transaction in its metadata.toml.
 #include <algorithm>
 
+#include "base/name.h"
 #include "base/sha256.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
+#include "migration/source/order.h"
 
 namespace syzygy {
 namespace {
@@ -87,8 +89,11 @@ std::unexpected<Error> nothing_in(const Listing& listing, std::string_view file)
 
 // ---- Prisma
 
+// Drizzle 1.0 names its files in the same way.
+bool certainly_prisma(const Listing& listing) { return listing.others.contains(std::string(kLock)); }
+
 bool recognises_prisma(const Listing& listing) {
-  return listing.others.contains(std::string(kLock)) || has_file(listing, "migration.sql");
+  return certainly_prisma(listing) || has_file(listing, "migration.sql");
 }
 
 Result<std::vector<Migration>> read_prisma(const Listing& listing, const SourceOptions& options) {
@@ -96,20 +101,29 @@ Result<std::vector<Migration>> read_prisma(const Listing& listing, const SourceO
   for (const SourceFile& file : listing.files) {
     Folder folder{folder_of(file.name, "migration.sql"), &file, {}, false};
     if (folder.name.empty()) continue;
-    auto named = numbered_name(folder.name, file);
-    if (!named) return std::unexpected(named.error());
-    folder.named = std::move(*named);
+    folder.named = any_name(folder.name);
     migrations.push_back(read_folder(listing, options, folder));
     migrations.back().checksum = std::string(kPrismaSum) + sha256_hex(file.raw());
   }
   if (migrations.empty()) return nothing_in(listing, "migration.sql");
   tell_ignored(listing, options, "Prisma", "migration.sql");
+  std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
+    return compare_as_javascript(a.script, b.script, false) < 0;
+  });
   return migrations;
 }
 
 // ---- Diesel
 
 bool recognises_diesel(const Listing& listing) { return has_file(listing, "up.sql"); }
+
+// Hasura names its files in the same way, but without Diesel's dashes and initial migration.
+bool certainly_diesel(const Listing& listing) {
+  return std::ranges::any_of(listing.files, [](const SourceFile& file) {
+    const std::string_view folder = folder_of(file.name, "up.sql");
+    return folder.ends_with("_diesel_initial_setup") || (folder.size() > 7 && folder[4] == '-' && folder[7] == '-');
+  });
+}
 
 // Its metadata.toml has one key that changes how the migration runs.
 bool runs_outside(const Listing& listing, std::string_view folder) {
@@ -129,27 +143,36 @@ Result<std::vector<Migration>> read_diesel(const Listing& listing, const SourceO
     if (folder.name.empty()) continue;
     // The version is the text before the first _, without dashes.
     const auto cut = std::min(folder.name.find('_'), folder.name.size());
-    std::string name(folder.name.substr(0, cut));
-    std::erase(name, '-');
-    name += folder.name.substr(cut);
-    auto named = numbered_name(name, file);
-    if (!named) return std::unexpected(named.error());
-    folder.named = std::move(*named);
+    folder.named = {std::string(trimmed(folder.name.substr(0, cut))),
+                    std::string(folder.name.substr(std::min(cut + 1, folder.name.size())))};
+    std::erase(folder.named.number, '-');
+    if (!check_name("step", folder.named.number)) {
+      return bad_name(file, "the name of its folder has no version before the first _; rename the folder");
+    }
     folder.outside = runs_outside(listing, folder.name);
     migrations.push_back(read_folder(listing, options, folder));
   }
   if (migrations.empty()) return nothing_in(listing, "up.sql");
   tell_ignored(listing, options, "Diesel", "up.sql");
+  std::ranges::stable_sort(migrations, [](const Migration& a, const Migration& b) { return a.id.value < b.id.value; });
   return migrations;
 }
 
 }  // namespace
 
-const Format kPrisma{.name = "prisma", .recognises = recognises_prisma, .read = read_prisma, .folders = true};
+const Format kPrisma{.name = "prisma",
+                     .recognises = recognises_prisma,
+                     .read = read_prisma,
+                     .folders = true,
+                     .order = Order::kText,
+                     .shares_numbers = true,
+                     .certain = certainly_prisma};
 const Format kDiesel{.name = "diesel",
                      .recognises = recognises_diesel,
                      .read = read_diesel,
                      .folders = true,
-                     .wants = [](std::string_view name) { return name.ends_with("/metadata.toml"); }};
+                     .wants = [](std::string_view name) { return name.ends_with("/metadata.toml"); },
+                     .order = Order::kText,
+                     .certain = certainly_diesel};
 
 }  // namespace syzygy

@@ -13,9 +13,9 @@
 namespace syzygy {
 
 const std::vector<const Format*>& formats() {
-  static const std::vector<const Format*> known = {&kSqlx,       &kGolangMigrate, &kFlyway,        &kGoose,  &kDbmate,
-                                                   &kSqlMigrate, &kTern,          &kNodePgMigrate, &kPrisma, &kDiesel,
-                                                   &kAtlas,      &kSupabase,      &kPlain};
+  static const std::vector<const Format*> known = {&kDrizzle, &kSqlx,   &kGolangMigrate, &kRefinery, &kFlyway,
+                                                   &kGoose,   &kDbmate, &kSqlMigrate,    &kTern,     &kNodePgMigrate,
+                                                   &kPrisma,  &kDiesel, &kAtlas,         &kSupabase, &kPlain};
   return known;
 }
 
@@ -41,7 +41,8 @@ void note_skipped(const SourceOptions& options, const std::filesystem::path& fil
 }
 
 std::unexpected<Error> bad_name(const SourceFile& file, std::string why) {
-  const std::string shown = (file.path.parent_path() / printable(file.name, kNameBytesMax)).string();
+  const std::string shown =
+      (file.path.parent_path() / printable(file.name.substr(file.name.rfind('/') + 1), kNameBytesMax)).string();
   return failure(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_NAME", shown + ": " + std::move(why), {{"path", shown}});
 }
 
@@ -65,6 +66,18 @@ Result<NumberedName> numbered_name(std::string_view stem, const SourceFile& file
   }
   return NumberedName{std::string(stem.substr(0, digits)),
                       digits < stem.size() ? std::string(stem.substr(digits + 1)) : std::string()};
+}
+
+NumberedName any_name(std::string_view stem) {
+  const auto digits = std::min(stem.find_first_not_of("0123456789"), stem.size());
+  if (digits == 0) return {std::string(trimmed(stem)), ""};
+  std::string_view name = stem.substr(digits);
+  if (name.starts_with('_') || name.starts_with('-')) name.remove_prefix(1);
+  return {std::string(stem.substr(0, digits)), std::string(name)};
+}
+
+bool is_certain(const Format& format, const Listing& listing) {
+  return format.certain == nullptr || format.certain(listing);
 }
 
 std::unexpected<Error> bad_line(std::string reason, const SourceFile& file, std::size_t line, const std::string& why) {

@@ -1,10 +1,11 @@
 // formats.h - the supported directory formats. Each has a reader file and an entry in formats().
 //
-// A reader takes a listing and returns migrations in any order. read_directory() checks order, duplicates and
-// dependencies for all formats. Readers do no I/O, so they can be fuzzed.
+// A reader takes a listing and returns migrations. read_directory() sorts them if the format's order is by number, and
+// checks duplicates and dependencies for all formats. Readers do no I/O, so they can be fuzzed.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -33,11 +34,14 @@ struct Listing {
   std::vector<SourceFile> files;  // *.sql, by name
   // The other entries by name, with their contents if a format needs them.
   std::map<std::string, std::string> others;
-  std::vector<SourceFile> settings;  // Flyway's, from this folder, a parent, or the current directory
+  std::vector<SourceFile> settings;  // its tool's, from this folder, a parent, or the current directory
 };
 
 // The staging folder of an unfinished split. A directory that contains it is rejected (MIGRATIONS_INTERRUPTED).
 inline constexpr std::string_view kInterruptedSplit = ".syzygy-split";
+
+// How a tool orders its migrations. Except for kNumber, the reader returns them in order.
+enum class Order : std::uint8_t { kNumber, kText, kOwn };
 
 struct Format {
   std::string_view name;
@@ -45,6 +49,10 @@ struct Format {
   Result<std::vector<Migration>> (*read)(const Listing& listing, const SourceOptions& options);
   bool folders = false;                            // its files may be in subfolders
   bool (*wants)(std::string_view name) = nullptr;  // whether it reads this non-SQL file
+  Order order = Order::kNumber;
+  bool shares_numbers = false;  // its tool identifies a migration by its whole name
+  // Whether a recognised listing cannot be another tool's. nullptr: it never can.
+  bool (*certain)(const Listing& listing) = nullptr;
 };
 
 extern const Format kGolangMigrate;  // golang_migrate.cpp
@@ -59,6 +67,8 @@ extern const Format kSqlx;           // sqlx.cpp
 extern const Format kPrisma;         // folders.cpp
 extern const Format kDiesel;         // folders.cpp
 extern const Format kSupabase;       // supabase.cpp
+extern const Format kDrizzle;        // drizzle.cpp
+extern const Format kRefinery;       // refinery.cpp
 extern const Format kPlain;          // plain.cpp: recognises everything, so it comes last
 
 // In detection order.
@@ -70,6 +80,8 @@ bool wanted_beside(std::string_view name);
 Result<Listing> list_directory(const std::filesystem::path& directory, const SourceOptions& options);
 // The format of that name, or (empty) the first that recognises the listing.
 Result<const Format*> choose_format(const Listing& listing, const std::string& wanted);
+// Whether the listing can only be that format's tool's. Never for plain.
+bool is_certain(const Format& format, const Listing& listing);
 // The contents of atlas.sum for the listing's files.
 std::string atlas_sum(const Listing& listing);
 
@@ -83,6 +95,13 @@ struct NumberedName {
 };
 // Errors: MIGRATIONS_BAD_NAME, naming the file.
 Result<NumberedName> numbered_name(std::string_view stem, const SourceFile& file);
+// For tools that accept any name: one without a number is its own id.
+NumberedName any_name(std::string_view stem);
+
+// Reads files as plain does. `name_of` gets a file's name without .sql or .down.sql, and returns nullopt to skip it.
+using NameOfFile = std::function<Result<std::optional<NumberedName>>(std::string_view stem, const SourceFile& file)>;
+Result<std::vector<Migration>> read_plain_files(const Listing& listing, const SourceOptions& options,
+                                                const NameOfFile& name_of);
 
 // A migration whose file cannot run. Only its number is known, and both directions carry the error.
 Migration only_known(const SourceFile& file, const NumberedName& named, const Error& why);
@@ -137,6 +156,7 @@ Result<std::vector<Migration>> read_each(const Listing& listing, const SourceOpt
 // Prefixes of Migration::checksum for formats that several tools share. Flyway's and Atlas' have none.
 inline constexpr std::string_view kSqlxSum = "sha384:";
 inline constexpr std::string_view kPrismaSum = "sha256:";
+inline constexpr std::string_view kDrizzleSum = "drizzle:";  // followed by WHEN:SHA256
 // The checksum that sqlx would record. Also computed for plain directories.
 std::string sqlx_sum(const SourceFile& file);
 
@@ -144,6 +164,9 @@ std::string sqlx_sum(const SourceFile& file);
 // if refinery does not accept the version.
 inline constexpr std::string_view kRefinerySum = " refinery:";
 std::string refinery_sum(std::string_view name, std::string_view version, std::string_view text);
+// The same for refinery's feature int8-versions, which changes every checksum.
+inline constexpr std::string_view kRefineryInt8Sum = " refinery-int8:";
+std::string refinery_int8_sum(std::string_view name, std::string_view version, std::string_view text);
 
 // Whether every statement of the script must run outside a transaction. False if it cannot be split.
 bool only_outside_transaction(Dialect dialect, const Script& script);

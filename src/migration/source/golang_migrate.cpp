@@ -1,4 +1,5 @@
 // golang-migrate: N_title.up.sql with an optional N_title.down.sql. The two belong together by their number.
+#include <algorithm>
 #include <map>
 
 #include "migration/source/formats.h"
@@ -94,6 +95,14 @@ Result<std::vector<Migration>> read_golang_migrate(const Listing& listing, const
 
 }  // namespace
 
-const Format kGolangMigrate{"golang-migrate", recognises_golang_migrate, read_golang_migrate};
+// sqlx names its files in the same way.
+const Format kGolangMigrate{.name = "golang-migrate",
+                            .recognises = recognises_golang_migrate,
+                            .read = read_golang_migrate,
+                            .certain = [](const Listing& listing) {
+                              return std::ranges::any_of(listing.files, [](const SourceFile& file) {
+                                return file.text.contains("schema_migrations");
+                              });
+                            }};
 
 }  // namespace syzygy

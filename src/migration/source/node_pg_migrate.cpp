@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "migration/source/formats.h"
+#include "migration/source/order.h"
 #include "migration/source/other_tools.h"
 
 namespace syzygy {
@@ -63,18 +64,15 @@ Result<Sections> cut_node_pg_migrate(const SourceFile& file) {
   return sections;
 }
 
-constexpr std::size_t kMillisDigits = 13;  // 1391877300255
-constexpr std::size_t kUtcDigits = 17;     // 20140208163500255
+constexpr std::size_t kUtcDigits = 17;  // 20140208163500255
 
-// The timestamp that a number encodes, by which the tool sorts; 0 if it has neither form.
+// The time in a 17-digit number, in milliseconds.
 std::int64_t millis_of(std::string_view number) {
   const auto part = [&](std::size_t from, std::size_t digits) {
     std::int64_t value = 0;
     for (const char c : number.substr(from, digits)) value = value * 10 + (c - '0');
     return value;
   };
-  if (number.size() == kMillisDigits) return part(0, kMillisDigits);
-  if (number.size() != kUtcDigits) return 0;
   const std::chrono::sys_days day = std::chrono::year(static_cast<int>(part(0, 4))) /
                                     std::chrono::month(static_cast<unsigned>(part(4, 2))) /
                                     std::chrono::day(static_cast<unsigned>(part(6, 2)));
@@ -82,23 +80,11 @@ std::int64_t millis_of(std::string_view number) {
   return std::chrono::milliseconds(day.time_since_epoch()).count() + seconds * 1000 + part(14, 3);
 }
 
-// Syzygy sorts by number, so 17-digit numbers come last. Migrations that the tool would order differently cannot run.
-void refuse_other_order(const Listing& listing, std::vector<Migration>& migrations) {
-  std::string_view last;
-  for (const Migration& one : migrations) {
-    if (one.id.value.size() == kMillisDigits && one.id.value > last) last = one.id.value;
-  }
-  if (last.empty()) return;
-  const std::string before(last);
-  for (Migration& one : migrations) {
-    if (one.id.value.size() != kUtcDigits || millis_of(one.id.value) > millis_of(before)) continue;
-    const SourceFile file{one.script, listing.path / one.script, {}, {}};
-    one = only_known(file, {one.id.value, one.name},
-                     bad_name(file, "node-pg-migrate runs this one before " + before +
-                                        ", whose number is of the other kind, and syzygy orders by number; give both "
-                                        "a number of one kind")
-                         .error());
-  }
+// The tool sorts by the number before the first _, as a time if it has 17 digits, and then by name.
+std::string sort_number(const Migration& migration) {
+  const std::string& number = migration.id.value;
+  if (!migration.script.starts_with(number + "_")) return "0";
+  return number.size() == kUtcDigits ? std::to_string(std::max<std::int64_t>(millis_of(number), 0)) : number;
 }
 
 Result<std::vector<Migration>> read_node_pg_migrate(const Listing& listing, const SourceOptions& options) {
@@ -115,13 +101,19 @@ Result<std::vector<Migration>> read_node_pg_migrate(const Listing& listing, cons
                                               "write it as SQL, or run node-pg-migrate under syzygy exec")
                                          .error()));
   }
-  refuse_other_order(listing, *migrations);
+  std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
+    const auto order = compare_ids(sort_number(a), sort_number(b));
+    return (order != 0 ? order : compare_as_javascript(a.script, b.script, true)) < 0;
+  });
   return migrations;
 }
 
 }  // namespace
 
-const Format kNodePgMigrate{
-    .name = "node-pg-migrate", .recognises = recognises_node_pg_migrate, .read = read_node_pg_migrate};
+const Format kNodePgMigrate{.name = "node-pg-migrate",
+                            .recognises = recognises_node_pg_migrate,
+                            .read = read_node_pg_migrate,
+                            .order = Order::kOwn,
+                            .shares_numbers = true};
 
 }  // namespace syzygy

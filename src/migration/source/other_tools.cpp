@@ -91,6 +91,15 @@ constexpr std::array kTools = {
         [](const FileName& name) { return is_javascript(name) && !name.digits.empty() && name.rest.starts_with('_'); }},
 };
 
+// Hasura's folders look like Diesel's. Its config.yaml, or the up.yaml files of its first version, tell them apart.
+bool is_hasura(const Listing& listing) {
+  const auto is_config = [](const SourceFile& file) {
+    return file.name == "config.yaml" && file.text.contains("metadata_directory");
+  };
+  return std::ranges::any_of(listing.settings, is_config) ||
+         std::ranges::any_of(listing.others, [](const auto& other) { return other.first.ends_with("/up.yaml"); });
+}
+
 const OtherTool* tool_of(std::string_view path) {
   const FileName name = parts_of(path.substr(path.rfind('/') + 1));
   const auto found = std::ranges::find_if(kTools, [&](const OtherTool& tool) { return tool.is_its(name); });
@@ -99,7 +108,8 @@ const OtherTool* tool_of(std::string_view path) {
 
 }  // namespace
 
-std::optional<Error> refuse_other_tool(const Listing& listing) {
+std::optional<Error> refuse_other_tool(const Listing& listing, const SourceOptions& options) {
+  if (!options.format.empty() && !listing.files.empty()) return std::nullopt;
   const std::string path = listing.path.string();
   const auto refuse = [&](const std::string& why) {
     return Error{ErrorCode::kFailedPrecondition, "MIGRATIONS_FORMAT", path + ": " + why, {{"path", path}}, {}};
@@ -110,6 +120,18 @@ std::optional<Error> refuse_other_tool(const Listing& listing) {
     return refuse(
         "this is a directory of MyBatis Migrations, which syzygy does not read. Let MyBatis run it, under `syzygy "
         "exec`; or move bootstrap.sql elsewhere, and write -- syzygy:down for each -- //@UNDO");
+  }
+  if (is_hasura(listing)) {
+    return refuse(
+        "this is a directory of Hasura, whose history and metadata syzygy does not read. Let Hasura run it, under "
+        "`syzygy exec`; or pass --format plain, with the folder of one database (migrations/default) as --dir, and "
+        "record what Hasura has applied with `syzygy history adopt --at ID`");
+  }
+  if (listing.others.contains("sqitch.plan")) {
+    return refuse(
+        "this is a directory of Sqitch, whose plan syzygy does not read. Let Sqitch run it, under `syzygy exec`; or "
+        "number the scripts in deploy/ in the order of the plan, read them with --format plain, and record what Sqitch "
+        "has applied with `syzygy history adopt --at ID`");
   }
   if (!listing.files.empty()) return std::nullopt;
   for (const auto& [name, unused] : listing.others) {

@@ -10,8 +10,8 @@
 
 namespace syzygy {
 
-// An error if the directory belongs to an unsupported tool.
-std::optional<Error> refuse_other_tool(const Listing& listing);
+// An error if the directory belongs to an unsupported tool. With an explicit format, only if it has no SQL files.
+std::optional<Error> refuse_other_tool(const Listing& listing, const SourceOptions& options);
 
 // The tool that alone can run a migration with this name, such as 20240131093000_fill.rb; empty if none.
 std::string_view tool_that_runs(std::string_view name);

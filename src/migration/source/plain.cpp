@@ -1,4 +1,5 @@
 // Plain numbered SQL: 0004_name.sql. The down migration is the part below `-- syzygy:down`, or 0004_name.down.sql.
+// A directory without such files may have a folder for each migration instead: 0004_name/up.sql.
 #include <map>
 
 #include "migration/source/formats.h"
@@ -28,6 +29,19 @@ Result<Marked> read_one(const SourceFile& file, Dialect dialect, bool down, std:
 }
 
 Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOptions& options) {
+  if (kDiesel.recognises(listing)) return kDiesel.read(listing, options);
+  return read_plain_files(listing, options,
+                          [](std::string_view stem, const SourceFile& file) -> Result<std::optional<NumberedName>> {
+                            auto named = numbered_name(stem, file);
+                            if (!named) return std::unexpected(named.error());
+                            return std::move(*named);
+                          });
+}
+
+}  // namespace
+
+Result<std::vector<Migration>> read_plain_files(const Listing& listing, const SourceOptions& options,
+                                                const NameOfFile& name_of) {
   std::vector<Migration> migrations;
   struct Down {
     const SourceFile* file = nullptr;
@@ -43,16 +57,17 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
                       "N_name.sql, or let the format be detected");
     }
     const auto stem = std::string_view(file.name).substr(0, file.name.size() - (down ? kDown : kSql).size());
-    auto named = numbered_name(stem, file);
+    const auto named = name_of(stem, file);
     if (!named) return std::unexpected(named.error());
+    if (!*named) continue;
     Marked marked = or_cannot_run(read_one(file, options.dialect, down, stem), file.path.string());
     if (down) {
       downs.emplace(stem, Down{&file, std::move(marked.up), false});
       continue;
     }
     Migration migration;
-    migration.id = StepId{named->number};
-    migration.name = named->name;
+    migration.id = StepId{(*named)->number};
+    migration.name = (*named)->name;
     migration.script = file.name;
     migration.checksum = sqlx_sum(file);
     migration.up = std::move(marked.up);
@@ -82,8 +97,8 @@ Result<std::vector<Migration>> read_plain(const Listing& listing, const SourceOp
   return migrations;
 }
 
-}  // namespace
-
-const Format kPlain{"plain", recognises_plain, read_plain};
+const Format kPlain{.name = "plain", .recognises = recognises_plain, .read = read_plain, .certain = [](const Listing&) {
+                      return false;
+                    }};
 
 }  // namespace syzygy

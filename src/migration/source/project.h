@@ -18,7 +18,8 @@ struct ProjectSchemas {
 };
 
 struct Project {
-  std::string format;  // a name from formats(); empty if unknown
+  std::string format;    // a name from formats(); empty if unknown
+  bool certain = false;  // it was given, or the files cannot be another tool's
   ProjectSchemas schemas;
 };
 // Does no I/O. read_listing() reports invalid settings.

@@ -61,6 +61,11 @@ struct Migration {
   std::string script;          // its file name in its tool's history; empty if not needed
   std::string checksum;        // as its tool's history has it (Flyway, Atlas)
   std::size_t statements = 0;  // as its tool's history counts them (Atlas)
+  // The number in its name, if its tool lets several migrations share one. The id then comes from assign_ids().
+  std::string number;
+  bool text_order = false;    // its tool sorts versions as text
+  bool any_order = false;     // refinery's U4__, which may be applied after later migrations
+  bool records_text = false;  // its tool's history stores the statements (Supabase)
 
   friend bool operator==(const Migration&, const Migration&) = default;
 };
@@ -76,7 +81,7 @@ struct SourceOptions {
   std::vector<std::string>* notes = nullptr;  // receives a line for each skipped file
 };
 
-// Returns the migrations in numeric order (2 before 10), never none. Errors (kInvalidArgument, kFailedPrecondition,
+// Returns the migrations in their tool's order (order.h), never none. Errors (kInvalidArgument, kFailedPrecondition,
 // kPermissionDenied, kResourceExhausted; reasons MIGRATIONS_MISSING, _EMPTY, _UNREADABLE, _TWO_OF_ONE_NUMBER,
 // _BAD_NAME, _BAD_MARKER, _BAD_TEXT, _TOO_LARGE, _FORMAT, _CHECKSUM; metadata "path", "line") name the files and a fix,
 // and map to exit code 65. Errors about one file are also lint findings: see rules/fingerprint.h before rewording one.
@@ -91,7 +96,7 @@ bool same_file(std::string_view content, std::string_view other);
 // Flyway's B3__ can coexist with V3__. Its id is "3-baseline", which sorts after 3 and before 3.1.
 inline constexpr std::string_view kBaselineSuffix = "-baseline";
 
-// The migration of that id, or nullptr. REQUIRES: `migrations` as read_directory() gives them.
+// The migration of that id, or nullptr. It takes linear time; use DirectoryOrder for many ids.
 const Migration* find_migration(const std::vector<Migration>& migrations, const StepId& id);
 
 }  // namespace syzygy

@@ -1,11 +1,11 @@
 // sql-migrate's directories: 20240131093000-name.sql with `-- +migrate Up`, `-- +migrate Down` (each with
 // `notransaction` where it must not run in one) and `StatementBegin`/`StatementEnd`.
 #include <algorithm>
-#include <set>
 #include <sstream>
 
 #include "base/name.h"
 #include "migration/source/formats.h"
+#include "migration/source/order.h"
 
 namespace syzygy {
 namespace {
@@ -115,19 +115,16 @@ class SectionReader {
 Result<std::vector<Migration>> read_sql_migrate(const Listing& listing, const SourceOptions& options) {
   auto migrations = read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); });
   if (!migrations) return migrations;
-  // sql-migrate identifies a file by its whole name, so several can share a number. The first by name gets the number
-  // as its id, and the ids of the others include their names.
-  std::set<std::string> numbers;
-  for (Migration& migration : *migrations) {
-    const std::string number =
-        migration.id.value.substr(std::min(migration.id.value.find_first_not_of('0'), migration.id.value.size()));
-    if (!numbers.insert(number).second) migration.id.value += "-" + migration.name;
-  }
+  std::ranges::stable_sort(*migrations, IdOrder{}, &Migration::id);  // files of one number stay in name order
   return migrations;
 }
 
 }  // namespace
 
-const Format kSqlMigrate{.name = "sql-migrate", .recognises = recognises_sql_migrate, .read = read_sql_migrate};
+const Format kSqlMigrate{.name = "sql-migrate",
+                         .recognises = recognises_sql_migrate,
+                         .read = read_sql_migrate,
+                         .order = Order::kOwn,
+                         .shares_numbers = true};
 
 }  // namespace syzygy

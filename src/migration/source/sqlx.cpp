@@ -86,6 +86,8 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
 
 }  // namespace
 
-const Format kSqlx{.name = "sqlx", .recognises = recognises_sqlx, .read = read_sqlx};
+// The listing may also be golang-migrate's, with a file that it ignores.
+const Format kSqlx{
+    .name = "sqlx", .recognises = recognises_sqlx, .read = read_sqlx, .certain = [](const Listing&) { return false; }};
 
 }  // namespace syzygy

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/source/files.h"
+#include "migration/source/order.h"
 #include "migration/sql/deduplication.h"
 #include "migration/stage/deduplicated_stage.h"
 
@@ -66,6 +67,7 @@ Stage inverse(Stage stage) {
 bool names_migration(std::string_view key, const Migration& migration) {
   const std::string_view id = migration.id.value;
   if (compare_ids(key, id) == 0) return true;
+  if (!migration.number.empty() && (key == migration.script || key == long_id(migration).value)) return true;
   if (migration.repeatable && key == id.substr(0, id.find('@'))) return true;  // all versions share one name
   const std::string_view path = migration.up.path;
   const std::string_view file = path.substr(path.rfind('/') + 1);
@@ -121,7 +123,8 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   if (const auto stage = of_id(rules.overrides, migration)) {
     return StageDecision{*stage, StageSource::kOverride, "given in the configuration"};
   }
-  if (!rules.after.empty() && !migration.repeatable && compare_ids(id.value, rules.after) <= 0) {
+  if (!rules.after.empty() && !migration.repeatable &&
+      compare_versions(id.value, rules.after, migration.text_order) <= 0) {
     return StageDecision{Stage::kPreDeploy, StageSource::kBeforeStages, "stages_after is " + rules.after};
   }
   const auto overridden = configured(&StageGroup::override_all, rules.override_all, id, script, rules);
