@@ -16,7 +16,10 @@ ApplyResult GuardedTarget::apply_step(const RunInfo& run, const PlannedStep& ste
     if (const auto read = snapshot(run.round); !read) return Lost{read.error()};
   }
   ApplyResult result = apply_by_kind({run, step, options, progress, stop});
-  if (std::holds_alternative<Applied>(result) && kept_ && (kept_->table.empty() || !is_repeatable(step.step.id))) {
+  // After a warning, the other tool's table may have been given up.
+  if (std::holds_alternative<Applied>(result) && kept_ &&
+      (kept_->table.empty() || (!is_repeatable(step.step.id) && step_.warnings.empty()))) {
+    kept_->wants_table = false;
     kept_->applied = applied_after(step.step);
   } else {
     kept_.reset();
@@ -53,7 +56,8 @@ std::vector<StepId> GuardedTarget::applied_after(const Step& step) const {
   return applied;
 }
 
-Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool last, Duration took) {
+Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool last, Duration took,
+                                    const RunOptions& waits) {
   auto done = db_->reset_session();
   if (done) done = db_->require(ledger_.keeps(kept_->table, kept_->applied.size()));
   if (done) done = ledger_.forget_begun(step.id);
@@ -62,7 +66,17 @@ Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool l
   if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
   if (done && last) done = ledger_.write_outcome(run, Outcome::kSucceeded);
   if (const auto kept = kept_table(kept_->table); done && kept) {
-    done = keep(*db_, *kept, step, run.directory, applied_after(step), took, run.who);
+    ForeignWrite row;
+    row.if_exists = kept->table;
+    row.queries = queries_to_keep(*db_, *kept, step, run.directory, applied_after(step), took, run.who);
+    if (!kept_->adopted) {
+      // A kept table that lacks a row would say that the other tool has reverted the step.
+      row.instead = ledger_.set_kept_table("");
+      row.warning = kept->tool + "'s " + kept->table + " refused the row for " + step.id.value +
+                    ", so Syzygy no longer updates that table. Do not run " + kept->tool +
+                    " on this database, because it would apply migrations again";
+    }
+    if (!row.queries.empty()) done = db_->write_foreign(row, waits);
     if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kOtherHistory};
   }
   step_.proof = ledger_.is_done(step);
@@ -74,7 +88,9 @@ ApplyResult GuardedTarget::record_applied(const Context& context, Guard guard, L
   auto ended = in_transaction(
       {context.run, context.step, context.options, context.progress, {}},
       {.points = {"target_history_before_commit", "target_history_after_commit"}, .left = left, .guard = guard},
-      [&](const RunOptions&) { return write_done(context.run, context.step.step, context.options.last, took); });
+      [&](const RunOptions& waits) {
+        return write_done(context.run, context.step.step, context.options.last, took, waits);
+      });
   if (ended) return std::move(*ended);
   return Applied{took, context.options.last};
 }

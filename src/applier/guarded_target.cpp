@@ -175,7 +175,14 @@ Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
   if (!foreign) return std::unexpected(foreign.error());
   Snapshot snap;
   snap.foreign = std::move(*foreign);
-  kept_.emplace();
+  kept_ = Kept{};
+  if (read->has_tables && read->applied.empty() && !snap.foreign.empty()) {
+    const auto others = ledger_.tables_of_others();
+    if (!others) return std::unexpected(others.error());
+    for (ForeignHistory& history : snap.foreign) {
+      if (std::ranges::count(*others, to_text(KeptTable{history.tool, history.table})) > 0) history.refuses = false;
+    }
+  }
   if (!read->fence) return snap;
 
   const Ledger::Fence& fence = *read->fence;
@@ -201,6 +208,11 @@ Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
   for (ForeignHistory& history : snap.foreign) {
     history.kept = kept && history.table == kept->table && history.tool == kept->tool;
   }
+  kept_->adopted = fence.adopted;
+  kept_->wants_table =
+      options_.new_table && snap.applied.empty() && std::ranges::none_of(snap.foreign, [&](const ForeignHistory& one) {
+        return one.kept || (one.refuses && one.tool == options_.new_table->tool);
+      });
   return snap;
 }
 

@@ -192,12 +192,14 @@ class GuardedTarget final : public Target {
   ApplyResult apply_by_kind(const Context& context);
   [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
   // Resets the session and writes the step's history. Deferred. REQUIRES: kept_.
-  Sql<void> write_done(const RunInfo& run, const Step& step, bool last, Duration took);
+  Sql<void> write_done(const RunInfo& run, const Step& step, bool last, Duration took, const RunOptions& waits = {});
   // The same in a transaction of its own, for a step whose work is committed.
   ApplyResult record_applied(const Context& context, Guard guard, Left left, Duration took);
-  Sql<void> make_project_schemas() {
-    return db_->visibility() == nullptr ? Sql<void>{} : db_->visibility()->make_project_schemas();
-  }
+
+  // ---- new_table.cpp
+  // Creates the schemas and the table that the directory's own tool would, in a step's first transaction.
+  Sql<void> prepare_database(const RunOptions& waits);
+  Sql<void> make_new_table(const RunOptions& waits);
 
   // ---- transaction.cpp
   // Runs `body` under the guard, and retries it after a lock timeout. nullopt: committed.
@@ -289,6 +291,8 @@ class GuardedTarget final : public Target {
   struct Kept {
     std::string table;            // as the fence row names it; empty: none
     std::vector<StepId> applied;  // if there is one
+    bool adopted = false;         // otherwise Syzygy has created it, and gives it up if it refuses a row
+    bool wants_table = false;     // the database is new, and lacks TargetOptions::new_table
   };
 
   TargetOptions options_;

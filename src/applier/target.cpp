@@ -109,7 +109,8 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
                   kept.tool + " " + what + " outside Syzygy (" + kept.table +
                       "). To record that in Syzygy's history, run: " + suggest(suggested::kHistoryAdopt, flags) + ".");
   }
-  if (!snapshot.applied.empty() || snapshot.adopted) return std::nullopt;
+  const bool created_here = std::ranges::any_of(snapshot.foreign, &ForeignHistory::kept);
+  if (!snapshot.applied.empty() || snapshot.adopted || created_here) return std::nullopt;
   auto theirs = std::ranges::find_if(snapshot.foreign,
                                      [](const ForeignHistory& one) { return one.refuses && may_be_of_sql_files(one); });
   if (theirs == snapshot.foreign.end()) {

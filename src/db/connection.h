@@ -61,6 +61,16 @@ struct Query {
   std::vector<std::string> params = {};
 };
 
+// A change to another tool's history table, which takes effect as a whole or not at all.
+struct ForeignWrite {
+  std::string if_exists;  // nothing is done unless this table exists; empty: no condition
+  std::vector<Query> queries;
+  // If set, a refusal (by a trigger, or for lack of a privilege) is not an error: `instead` runs, and on_warning gets
+  // this text with the database's message.
+  std::string warning;
+  std::optional<Query> instead;
+};
+
 // What a second session sees of a running statement.
 struct StatementStatus {
   bool running = true;           // false: the server has finished it, or has not received it
@@ -111,8 +121,8 @@ class Connection {
   virtual Sql<std::vector<Rows>> query_all(const std::vector<Query>& queries) = 0;
   // Deferred.
   virtual Sql<void> write(const Query& query) = 0;
-  // Deferred. Writes to another tool's history table, unless that table has been dropped.
-  virtual Sql<void> write_if_exists(const std::string& table, const Query& query) = 0;
+  // Deferred.
+  virtual Sql<void> write_foreign(const ForeignWrite& change, const RunOptions& options) = 0;
   // Deferred. Fails with kUnmet unless the SQL condition is true.
   virtual Sql<void> require(const Query& condition) = 0;
 

@@ -30,7 +30,9 @@ class SqlSyntax {
   [[nodiscard]] virtual std::string took(Duration measured) const = 0;
   [[nodiscard]] virtual std::string row_lock(bool nowait) const = 0;        // the end of a SELECT that locks
   [[nodiscard]] virtual std::string bytes(std::string_view hex) const = 0;  // a binary literal
-  [[nodiscard]] virtual std::string ddl(std::string_view text) const = 0;   // fills {schema}, {index}, {seq} and {at}
+  // An expression for the type of a column, in lower case. `table` is spelled as in Catalog::ForeignTable.
+  [[nodiscard]] virtual std::string column_type(const std::string& table, const std::string& column) const = 0;
+  [[nodiscard]] virtual std::string ddl(std::string_view text) const = 0;  // fills {schema}, {index}, {seq} and {at}
 };
 
 // What exists in the database.
@@ -60,8 +62,8 @@ class Catalog {
     std::vector<std::string> types;    // of each column
     bool readable = true;
   };
-  // Finds other tools' tables that have one of these columns: those on the search path, and those in a schema with
-  // hardly anything else. Returns a row per column, by table: table, name, column, type, readable.
+  // Finds other tools' tables that have one of these columns: those on the search path, those in a schema with
+  // hardly anything else, and Hasura's. Returns a row per column, by table: table, name, column, type, readable.
   [[nodiscard]] virtual Query tables_with(const std::vector<std::string>& columns) const = 0;
   // `table` is spelled as in ForeignTable.
   virtual Sql<bool> has_table(const std::string& table) = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -11,6 +12,14 @@
 #include "migration/source/project.h"
 
 namespace syzygy::migration {
+
+// The history table of the directory's own tool, for a database without one.
+struct NewTable {
+  std::string tool;     // as ForeignHistory names it
+  std::string name;     // unqualified
+  std::string spelled;  // in SQL
+  std::vector<std::string> create;
+};
 
 struct TargetOptions {
   std::string application = "default";  // one fence row, one history per application
@@ -48,6 +57,7 @@ struct TargetOptions {
   // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
   std::string password_command = {};
   CommandFlags command_flags = {};  // for the commands that messages suggest
+  std::optional<NewTable> new_table = std::nullopt;
 };
 
 }  // namespace syzygy::migration

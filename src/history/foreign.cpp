@@ -8,6 +8,7 @@
 
 #include "history/foreign/tool.h"
 #include "history/ledger.h"
+#include "migration/source/order.h"
 
 namespace syzygy::migration {
 namespace {
@@ -21,15 +22,32 @@ std::unexpected<Error> refusal(std::string reason, std::string message) {
   return failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message));
 }
 
-// The table's versions as the directory's ids. Its rows do not show which of several files with one number is the
-// first.
+// The table's rows as the directory's ids. A row of no migration in the directory keeps a name that is no id.
 std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
-  std::vector<std::string> versions = theirs.versions;
-  if (theirs.scripts.empty()) return versions;
-  std::map<std::string_view, std::string_view> ids;
-  for (const KnownStep& step : directory) ids.emplace(step.script, step.id.value);
-  for (std::size_t i = 0; i < theirs.scripts.size(); ++i) {
-    if (const auto id = ids.find(theirs.scripts[i]); id != ids.end()) versions[i] = id->second;
+  const ForeignTool* tool = foreign_tool(theirs.tool);
+  if (theirs.rows.empty() || tool == nullptr || tool->key_of == nullptr) return theirs.versions;
+  std::multimap<std::string, const KnownStep*> exact;
+  std::map<std::string, const KnownStep*> loose;  // nullptr: several have it
+  for (const KnownStep& step : directory) {
+    RowKey key = tool->key_of(step);
+    if (!key.exact.empty()) exact.emplace(std::move(key.exact), &step);
+    if (const auto [at, is_new] = loose.emplace(std::move(key.loose), &step); !is_new) at->second = nullptr;
+  }
+  std::vector<std::string> versions;
+  std::set<const KnownStep*> recorded;
+  std::vector<const RowKey*> unmatched;
+  for (const RowKey& row : theirs.rows) {
+    const auto [first, end] = exact.equal_range(row.exact);
+    if (first == end) unmatched.push_back(&row);
+    const auto unused = std::find_if(first, end, [&](const auto& one) { return !recorded.contains(one.second); });
+    if (unused == end) continue;
+    recorded.insert(unused->second);
+    versions.push_back(unused->second->id.value);
+  }
+  for (const RowKey* row : unmatched) {
+    const auto found = loose.find(row->loose);
+    const bool renamed = found != loose.end() && found->second != nullptr && recorded.insert(found->second).second;
+    versions.push_back(renamed ? found->second->id.value : "\"" + row->exact + "\"");
   }
   return versions;
 }
@@ -49,7 +67,7 @@ class RecordedVersions {
     if (step.repeatable) return repeatables_.contains({step.script, step.checksum});
     std::string_view version = step.id.value;
     if (version.ends_with(kBaselineSuffix)) version.remove_suffix(kBaselineSuffix.size());
-    if (!theirs_.baseline.empty() && compare_ids(version, theirs_.baseline) <= 0) return true;
+    if (!theirs_.baseline.empty() && compare_versions(version, theirs_.baseline, step.text_order) <= 0) return true;
     if (theirs_.cumulative) return !highest_.empty() && compare_ids(step.id.value, highest_) <= 0;
     return keys_.contains(step_key(step.id));
   }
@@ -61,16 +79,17 @@ class RecordedVersions {
   std::set<std::pair<std::string, std::string>> repeatables_;
 };
 
-// The first applied version that the directory lacks, which suggests another application or an older image. nullptr if
-// there is none.
-const std::string* first_unknown(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
+// The first applied version that the directory lacks, which suggests another application or an older image.
+std::optional<std::string> first_unknown(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) {
   std::set<std::string> known;
   for (const KnownStep& step : directory) known.insert(step_key(step.id));
-  const auto found = std::ranges::find_if(theirs.versions, [&](const std::string& version) {
-    return !known.contains(step_key(StepId{version})) &&
-           (theirs.baseline.empty() || compare_ids(version, theirs.baseline) > 0);
-  });
-  return found == theirs.versions.end() ? nullptr : &*found;
+  for (const std::string& version : theirs.programs) known.insert(step_key(StepId{version}));
+  const bool text_order = !directory.empty() && directory.front().text_order;
+  for (const std::string& version : versions_in(theirs, directory)) {
+    const bool covered = !theirs.baseline.empty() && compare_versions(version, theirs.baseline, text_order) <= 0;
+    if (!covered && !known.contains(step_key(StepId{version}))) return version;
+  }
+  return std::nullopt;
 }
 
 // `table` as SQL spells it: app.flyway_schema_history, "My app".history
@@ -99,6 +118,11 @@ Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates
     const auto tool = tool_of(db, table);
     if (!tool) return std::unexpected(tool.error());
     if (*tool == nullptr) continue;
+    if (table.readable && !(*tool)->in_use.empty()) {
+      const auto used = ask_list(db, table.table, (*tool)->in_use);
+      if (!used) return std::unexpected(used.error());
+      if (used->empty()) continue;
+    }
     ForeignHistory history;
     history.tool = (*tool)->name;
     history.table = table.table;
@@ -129,9 +153,9 @@ const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, cons
     if (!theirs.readable || theirs.dirty || tool == nullptr || tool->keep == nullptr) return false;
     if (tool->knows != nullptr && !std::ranges::all_of(directory, tool->knows)) return false;
     const RecordedVersions recorded(theirs, directory);
-    return first_unknown(theirs, directory) == nullptr && std::ranges::all_of(directory, [&](const KnownStep& step) {
-             return recorded.applied(step) == ours.contains(step_key(step.id));
-           });
+    return !first_unknown(theirs, directory) && std::ranges::all_of(directory, [&](const KnownStep& step) {
+      return recorded.applied(step) == ours.contains(step_key(step.id));
+    });
   });
   return found == foreign.end() ? nullptr : &*found;
 }
@@ -168,7 +192,7 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
   if (usable.size() > 1) {
     // If several applications share the database, only one table matches this directory.
     std::erase_if(usable, [&](const ForeignHistory* one) {
-      return one->versions.empty() || first_unknown(*one, directory) != nullptr;
+      return (one->versions.empty() && one->rows.empty()) || first_unknown(*one, directory).has_value();
     });
   }
   if (usable.size() != 1) {
@@ -188,7 +212,7 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
     return refusal("FOREIGN_DIRTY",
                    dirty_history_message(theirs) + ", then rerun this command. Alternatively, pass --at ID.");
   }
-  if (const std::string* version = first_unknown(theirs, directory)) {
+  if (const auto version = first_unknown(theirs, directory)) {
     return refusal("FOREIGN_UNKNOWN_VERSION",
                    theirs.tool + "'s " + theirs.table + " records " + *version +
                        " as applied, but the migrations directory has no such migration. Check --dir and the image "
@@ -219,11 +243,13 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
     if (!can_say.possible && (ours_too || !says)) return drift;
   }
   const RecordedVersions recorded(kept, directory);
+  const ForeignTool* tool = foreign_tool(kept.tool);
+  const bool reverts = tool == nullptr || tool->reverts;
   for (const KnownStep& step : directory) {
     const bool theirs = recorded.applied(step);
     const bool here = ours.contains(step_key(step.id));
     if (theirs && !here) drift.applied.push_back(step);
-    if (here && !theirs && !step.repeatable && !stays_in_a_gap && is_number(step_key(step.id).substr(0, 1))) {
+    if (reverts && here && !theirs && !step.repeatable && !stays_in_a_gap && has_number(step.id)) {
       drift.reverted.push_back(step.id);
     }
   }
@@ -240,18 +266,24 @@ std::optional<KeptTable> kept_table(std::string_view text) {
   return KeptTable{std::string(text.substr(0, space)), std::string(text.substr(space + 1))};
 }
 
-Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::vector<KnownStep>& directory,
-               const std::vector<StepId>& applied, Duration took, const std::string& who) {
+std::vector<Query> queries_to_keep(const SqlSyntax& db, const KeptTable& kept, const Step& step,
+                                   const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
+                                   Duration took, const std::string& who) {
   const ForeignTool* tool = foreign_tool(kept.tool);
   if (tool == nullptr || tool->keep == nullptr) return {};
   const KnownStep* found = find(directory, step.id);
-  return tool->keep(db, {.table = kept.table,
-                         .up = step.direction == Direction::kUp,
-                         .step = found != nullptr ? *found : KnownStep{step.id, step.content},
-                         .directory = directory,
-                         .applied = applied,
-                         .took_ms = db.took(took),
-                         .who = who});
+  const KeptStep done{.db = db,
+                      .table = kept.table,
+                      .up = step.direction == Direction::kUp,
+                      .step = found != nullptr ? *found : KnownStep{step.id, step.content},
+                      .directory = directory,
+                      .applied = applied,
+                      .took_ms = db.took(took),
+                      .who = who};
+  if (tool->knows != nullptr && !tool->knows(done.step)) return {};  // the directory is not that tool's any more
+  std::vector<Query> queries = tool->keep(done);
+  for (Query& query : queries) query.sql = with_table(query.sql, kept.table);
+  return queries;
 }
 
 ForeignVersion foreign_version(const std::vector<KnownStep>& directory, const std::vector<StepId>& applied) {

@@ -1,6 +1,6 @@
 // foreign.h - reads other tools' history tables, adopts them, and keeps them in sync.
 //
-// A tool is recognised by the columns of its table (foreign/tool.h). Only read_foreign() and keep() touch the database;
+// A tool is recognised by the columns of its table (foreign/tool.h). Only read_foreign() touches the database;
 // the rest is pure. A "kept" table is one that Syzygy updates together with its own history.
 #pragma once
 
@@ -56,11 +56,11 @@ struct KeptTable {
 std::string to_text(const KeptTable& kept);
 std::optional<KeptTable> kept_table(std::string_view text);
 
-// Records in a kept table that `step` was applied or reverted. `applied` is Syzygy's history including that step. A
-// table that cannot represent it (golang-migrate's single row, after a gap) is left unchanged. Deferred. REQUIRES: the
-// step's transaction.
-Sql<void> keep(Driver& db, const KeptTable& kept, const Step& step, const std::vector<KnownStep>& directory,
-               const std::vector<StepId>& applied, Duration took, const std::string& who);
+// The statements that record in a kept table that `step` was applied or reverted. `applied` is Syzygy's history
+// including that step. None if the table cannot represent it (golang-migrate's single row, after a gap).
+std::vector<Query> queries_to_keep(const SqlSyntax& db, const KeptTable& kept, const Step& step,
+                                   const std::vector<KnownStep>& directory, const std::vector<StepId>& applied,
+                                   Duration took, const std::string& who);
 
 // The value for golang-migrate's single row: the last applied version, if the applied steps are a prefix of the
 // directory. Otherwise `possible` is false, and the row must not change.

@@ -198,6 +198,7 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
   const std::vector<Rows>& rows = *all;
   Contents contents;
   contents.also = rows[0];
+  contents.has_tables = *found;
   if (!*found) return contents;
   if (const auto known = version_from(rows[1]); !known) return std::unexpected(known.error());
   contents.fence = fence_from(rows[2]);
@@ -488,6 +489,19 @@ Sql<void> Ledger::write_adopted_revert(const StepId& id, std::string_view who) {
 Sql<void> Ledger::write_adoption(const std::string& kept_table) {
   return write("update " + t("fence") + " set adopted = true, kept_table = $2 where application = $1",
                {application_, kept_table});
+}
+
+Query Ledger::set_kept_table(const std::string& kept_table) const {
+  return {"update " + t("fence") + " set kept_table = $2 where application = $1", {application_, kept_table}};
+}
+
+Sql<std::vector<std::string>> Ledger::tables_of_others() {
+  const auto rows =
+      db_.query("select kept_table from " + t("fence") + " where application <> $1 and not adopted", {application_});
+  if (!rows) return std::unexpected(rows.error());
+  std::vector<std::string> tables;
+  for (const Row& row : *rows) tables.push_back(row[0]);
+  return tables;
 }
 
 Sql<void> Ledger::write_content(const StepId& id, const std::string& content) {

@@ -57,8 +57,11 @@ class Ledger {
   Sql<std::optional<BegunStep>> begun(const StepId& id);
   Sql<std::vector<HistoryEntry>> history();
   Sql<std::vector<AuditEntry>> audit();
+  // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
+  Sql<std::vector<std::string>> tables_of_others();
 
   struct Contents {
+    bool has_tables = false;
     std::optional<Fence> fence;  // nullopt: this application has no row, and all but `also` is empty
     std::vector<AppliedRow> applied;
     std::vector<Step> recent;
@@ -100,6 +103,8 @@ class Ledger {
   Sql<void> write_adopted(const KnownStep& step, std::string_view who);
   Sql<void> write_adopted_revert(const StepId& id, std::string_view who);
   Sql<void> write_adoption(const std::string& kept_table);
+  // The statement that starts or (with an empty name) stops keeping a table that was not adopted.
+  [[nodiscard]] Query set_kept_table(const std::string& kept_table) const;
   Sql<void> write_content(const StepId& id, const std::string& content);
   // Records the schema in which this session creates objects, if it has changed.
   Sql<void> write_schema(std::string_view who);

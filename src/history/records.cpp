@@ -9,7 +9,8 @@ std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
   steps.reserve(directory.size());
   for (const Migration& migration : directory) {
     steps.push_back({migration.id, migration.up.content, migration.name, migration.script, migration.checksum,
-                     migration.statements, migration.repeatable});
+                     migration.statements, migration.repeatable, migration.text_order});
+    if (migration.records_text && !migration.up.cannot_run) steps.back().text = migration.up.text;
   }
   return steps;
 }

@@ -27,6 +27,8 @@ struct KnownStep {
   std::string checksum = {};  // Flyway's, Atlas'
   std::size_t statements = 0;
   bool repeatable = false;
+  bool text_order = false;                         // as in Migration
+  std::optional<std::string> text = std::nullopt;  // of the up direction, if its tool records it
 };
 std::vector<KnownStep> known_steps(const std::vector<Migration>& directory);
 
@@ -86,6 +88,13 @@ struct ClaimRow {
   friend bool operator==(const ClaimRow&, const ClaimRow&) = default;
 };
 
+// What identifies a migration to a tool that does not use its version: its name, or its time. `loose` finds it after
+// that has changed, and counts only if a single migration has it.
+struct RowKey {
+  std::string exact;
+  std::string loose;
+};
+
 // Another tool's history table in this database.
 struct ForeignHistory {
   std::string tool;                        // "golang-migrate", "goose", "dbmate", "Flyway", ...
@@ -98,8 +107,9 @@ struct ForeignHistory {
   bool refuses = true;                     // it blocks `migrate` until adopted (refuses_unadopted)
   std::string baseline = {};               // everything up to this version counts as applied; empty: none
   std::vector<std::pair<std::string, std::string>> repeatables = {};  // Flyway's R__: script and checksum
-  std::string half_way = {};              // the partly applied version, if it is not in `versions`
-  std::vector<std::string> scripts = {};  // the file of each of `versions`, if several files can share a number
+  std::string half_way = {};      // the partly applied version, if it is not in `versions`
+  std::vector<RowKey> rows = {};  // the applied migrations, if the tool has such keys; they override `versions`
+  std::vector<std::string> programs = {};  // those of `versions` that are code, which may be kept outside the directory
 };
 
 // The history describes another schema than the one in which this session would create objects.

@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
+#include "history/new_table.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
 #include "migration/source/files.h"
@@ -106,8 +107,13 @@ std::optional<std::string> schema_in_address(const Settings& settings) {
 }
 
 // An address that sets search_path wins over the project's settings.
-ProjectSchemas schemas_for(const Context& context, ProjectSchemas schemas) {
+ProjectSchemas schemas_for(const Context& context, const Project& project) {
+  ProjectSchemas schemas = project.schemas;
   const auto in_address = schema_in_address(context.settings);
+  // Prisma creates the schema that its URL names.
+  if (project.format == kPrisma.name && in_address && !in_address->empty() && *in_address != "$user") {
+    schemas.all.push_back(*in_address);
+  }
   if (!in_address || schemas.first.empty()) return schemas;
   if (*in_address != schemas.first) {
     context.reporter.say("using the search_path from --database or PGOPTIONS instead of the schema " +
@@ -160,20 +166,30 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.reporter.warn(why);
   Project project = project_of(*listing, source);
   listing = Listing{};  // its texts may be large
-  migrations.format_ = std::move(project.format);
+  migrations.format_ = project.format;
   migrations.options_ = target_options(context, reach);
-  migrations.options_.schemas = schemas_for(context, std::move(project.schemas));
+  migrations.options_.schemas = schemas_for(context, project);
+  migrations.options_.new_table = migration::new_table_for(
+      project, migrations.directory_, dialect_of(settings.database), schema_in_address(settings).has_value());
   auto target = migration::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());
   migrations.target_ = std::move(*target);
+  const auto shares = [](const Migration& one) { return !one.number.empty() && one.id.value != one.number; };
+  if (std::ranges::any_of(migrations.directory_, shares)) {  // not every command goes on to plan
+    const auto snapshot = migrations.target_->snapshot();
+    if (!snapshot) return std::unexpected(snapshot.error());
+    match_history(migrations.directory_, migration::applied_steps(*snapshot));
+  }
   return migrations;
 }
 
-Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, const CommandFlags& flags) const {
+Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, const CommandFlags& flags) {
+  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  match_history(directory_, applied);
   PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
-  auto plan = make_plan(directory_, migration::applied_steps(snapshot), request);
+  auto plan = make_plan(directory_, applied, request);
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
 }
@@ -206,7 +222,8 @@ Result<void> Migrations::await_replicas(const Context& context) {
                                  context.quit);
 }
 
-Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) const {
+Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) {
+  match_history(directory_, migration::applied_steps(snapshot));
   if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }

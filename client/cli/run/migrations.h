@@ -1,6 +1,7 @@
 // migrations.h - the migrations directory and the database named by the flags; computes what is pending.
 //
-// The directory is read once, and the database on every call. Belongs to one thread, like its Target.
+// The directory is read once, and the database on every call. A migration that shares its number takes the id under
+// which the database has it (match_history()). Belongs to one thread, like its Target.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +43,7 @@ class Migrations {
   // Waits until each --replica has replayed what the primary has now.
   Result<void> await_replicas(const Context& context);
   // `flags` complete the commands that an error suggests.
-  [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot, const CommandFlags& flags) const;
+  [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot, const CommandFlags& flags);
 
   [[nodiscard]] migration::Target& target() { return *target_; }
   [[nodiscard]] std::string describe() const { return target_->describe(); }
@@ -52,7 +53,7 @@ class Migrations {
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
 
  private:
-  [[nodiscard]] Result<CurrentPlan> plan_for(migration::Snapshot snapshot) const;
+  [[nodiscard]] Result<CurrentPlan> plan_for(migration::Snapshot snapshot);
 
   std::unique_ptr<migration::Target> target_;
   std::vector<Migration> directory_;

@@ -247,9 +247,9 @@ ApplyResult GuardedTarget::run_outside(const Context& context, bool fenced) {
   if (auto free = wait_until_free(context, waiting); !free) return result_of(free.error(), step, Left::kNothing);
   const auto started = Steady::now();
   std::size_t from = 0;
-  const Body begin = [&](const RunOptions&) -> Sql<void> {
+  const Body begin = [&](const RunOptions& waits) -> Sql<void> {
     auto done = require_pending(context);
-    if (done) done = make_project_schemas();
+    if (done) done = prepare_database(waits);
     if (done) done = pin_server();
     const auto before = done ? ledger_.begun(step.step.id) : std::unexpected(done.error());
     if (!before) return std::unexpected(before.error());

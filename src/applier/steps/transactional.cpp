@@ -72,7 +72,7 @@ ApplyResult GuardedTarget::apply_atomic(const Context& context) {
   const Body body = [&](const RunOptions& waits) {
     started = Steady::now();
     auto done = require_pending(context);
-    if (done) done = make_project_schemas();
+    if (done) done = prepare_database(waits);
     if (done) done = db_->open_step();
     if (done) done = submit_statements(context, 0, step.statements.size(), waiting, waits);
     // Deferred triggers are the file's own work: they run with its role and search_path, which end before the COMMIT.
@@ -81,7 +81,7 @@ ApplyResult GuardedTarget::apply_atomic(const Context& context) {
       done = db_->reset_session();
       if (done) done = db_->send();
     }
-    return done ? write_done(context.run, step.step, context.options.last, since(started)) : done;
+    return done ? write_done(context.run, step.step, context.options.last, since(started), waits) : done;
   };
   auto ended = in_transaction(context,
                               {.points = {"target_step_before_commit", "target_step_after_commit"},

@@ -80,6 +80,9 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   [[nodiscard]] std::string bytes(std::string_view hex) const override {
     return "pg_catalog.decode('" + std::string(hex) + "', 'hex')";
   }
+  [[nodiscard]] std::string column_type(const std::string& table, const std::string& column) const override {
+    return "pg_catalog.pg_typeof((select " + column + " from " + table + " limit 0))::text";
+  }
   [[nodiscard]] std::string ddl(std::string_view text) const override {
     std::string sql(text);
     const auto fill = [&](std::string_view what, std::string_view with) {
@@ -210,6 +213,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
         "join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped "
         "where c.relkind in ('r', 'p') and not c.relispartition and n.nspname !~ '^pg_' "
         "and n.nspname not in ('information_schema', $1) and (n.nspname = any (pg_catalog.current_schemas(false)) or "
+        "(n.nspname, c.relname) = ('hdb_catalog', 'hdb_version') or "
         "n.oid in (select relnamespace from pg_catalog.pg_class where relkind in ('r', 'p') group by relnamespace "
         "having pg_catalog.count(*) <= 2)) and c.oid in (select attrelid from pg_catalog.pg_attribute where "
         "pg_catalog.lower(attname) in (" +

@@ -303,10 +303,22 @@ Sql<std::vector<Rows>> PostgresTransactions::query_all(const std::vector<Query>&
   return std::unexpected(std::move(done.error()));
 }
 
-Sql<void> PostgresTransactions::write_if_exists(const std::string& table, const Query& query) {
-  return defer(as_do(fmt::format("begin if pg_catalog.to_regclass({}) is not null then execute {}; end if; end",
-                                 quoted_literal(table), quoted_literal(with_literals(query)))),
-               {Origin::Part::kOtherHistory});
+Sql<void> PostgresTransactions::write_foreign(const ForeignWrite& change, const RunOptions& options) {
+  const auto execute = [](const Query& query) { return "execute " + quoted_literal(with_literals(query)) + "; "; };
+  std::string block = "begin ";
+  if (!change.if_exists.empty()) {
+    block +=
+        fmt::format("if pg_catalog.to_regclass({}) is null then return; end if; ", quoted_literal(change.if_exists));
+  }
+  for (const Query& query : change.queries) block += execute(query);
+  if (!change.warning.empty()) {
+    // The whole transaction is retried after a lock timeout or a deadlock.
+    block += fmt::format(
+        "exception when lock_not_available or transaction_rollback then raise; when others then {}"
+        "raise info sqlstate '{}' using message = {} || sqlerrm; ",
+        change.instead ? execute(*change.instead) : "", kStateWarning, quoted_literal(change.warning + ". Cause: "));
+  }
+  return defer(as_do(block + "end"), {Origin::Part::kOtherHistory}, options.on_warning ? &options : nullptr);
 }
 
 // A failing cast rather than a DO block, of which pg_stat_statements would keep an entry for every batch of a backfill.

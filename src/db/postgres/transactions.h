@@ -33,7 +33,7 @@ class PostgresTransactions : public Driver {
   Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params = {}) final;
   Sql<std::vector<Rows>> query_all(const std::vector<Query>& queries) final;
   Sql<void> write(const Query& query) final { return defer(with_literals(query), {}); }
-  Sql<void> write_if_exists(const std::string& table, const Query& query) final;
+  Sql<void> write_foreign(const ForeignWrite& change, const RunOptions& options) final;
   Sql<void> require(const Query& condition) final;
 
   Sql<void> begin_read() final;

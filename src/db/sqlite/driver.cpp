@@ -144,10 +144,24 @@ class SqliteDriver final : public Driver {
     if (!rows) return std::unexpected(std::move(rows.error()));
     return {};
   }
-  Sql<void> write_if_exists(const std::string& table, const Query& one) override {
-    const auto exists = has_table(table);
-    if (!exists) return std::unexpected(exists.error());
-    return *exists ? write(one) : Sql<void>{};
+  Sql<void> write_foreign(const ForeignWrite& change, const RunOptions& options) override {
+    if (!change.if_exists.empty()) {
+      const auto exists = has_table(change.if_exists);
+      if (!exists) return std::unexpected(exists.error());
+      if (!*exists) return {};
+    }
+    auto done = write({"savepoint syzygy_foreign"});
+    for (const Query& one : change.queries) {
+      if (done) done = write(one);
+    }
+    if (!done) {
+      const bool tolerated = !change.warning.empty() && done.error().kind == SqlError::Kind::kRefused;
+      // RAISE(ROLLBACK) has ended the whole transaction.
+      if (!tolerated || !write({"rollback to syzygy_foreign"})) return done;
+      if (options.on_warning) options.on_warning(change.warning + ". Cause: " + done.error().words);
+      done = change.instead ? write(*change.instead) : Sql<void>{};
+    }
+    return done ? write({"release syzygy_foreign"}) : done;
   }
   Sql<void> require(const Query& condition) override {
     const auto rows = query("select 1 where " + condition.sql, condition.params);
@@ -310,6 +324,11 @@ class SqliteDriver final : public Driver {
     return !rows->empty();
   }
   [[nodiscard]] std::string bytes(std::string_view hex) const override { return "x'" + std::string(hex) + "'"; }
+  [[nodiscard]] std::string column_type(const std::string& table, const std::string& column) const override {
+    std::string name;  // without its double quotes, for a string
+    for (const char c : table) name.append(c == '"' ? 0 : c == '\'' ? 2 : 1, c);
+    return "(select lower(type) from pragma_table_info('" + name + "') where lower(name) = '" + column + "')";
+  }
   [[nodiscard]] Query tables_with(const std::vector<std::string>& columns) const override {
     std::string list;
     for (const std::string& column : columns) list += (list.empty() ? "'" : ",'") + column + "'";

@@ -26,18 +26,15 @@ Sql<void> read_atlas(Driver& db, ForeignHistory& history) {
 
 bool knows_atlas(const KnownStep& step) { return !step.checksum.empty() && !step.checksum.contains(':'); }
 
-Sql<void> keep_atlas(Driver& db, const KeptStep& kept) {
+std::vector<Query> keep_atlas(const KeptStep& kept) {
   const KnownStep& step = kept.step;
-  if (!knows_atlas(step)) return {};  // the directory is not Atlas' any more
-  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", {step.id.value}); !gone || !kept.up) {
-    return gone;
-  }
   const std::string count = std::to_string(step.statements);
-  return write(db, kept.table,
-               "insert into {table} (version, description, type, applied, total, executed_at, execution_time, hash, "
-               "operator_version) values ($1, $2, 2, $3, $4, current_timestamp, " +
-                   kept.took_ms + " * 1000000, $5, 'Syzygy')",
-               {step.id.value, step.name, count, count, step.checksum});
+  return replace_row(
+      kept, "version", step.id.value,
+      {"insert into {table} (version, description, type, applied, total, executed_at, execution_time, hash, "
+       "operator_version) values ($1, $2, 2, $3, $4, current_timestamp, " +
+           kept.took_ms + " * 1000000, $5, 'Syzygy')",
+       {step.id.value, step.name, count, count, step.checksum}});
 }
 
 }  // namespace

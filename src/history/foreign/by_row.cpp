@@ -1,5 +1,4 @@
-// The tools that store only the version or name of each applied migration: Diesel, Supabase, sql-migrate and
-// node-pg-migrate.
+// The tools that store only the version or name of each applied migration: Diesel, sql-migrate and node-pg-migrate.
 #include <algorithm>
 #include <set>
 
@@ -9,86 +8,69 @@
 namespace syzygy::migration {
 namespace {
 
-Sql<void> replace_row(Driver& db, const KeptStep& kept, const std::string& column, const std::string& value,
-                      const std::string& insert) {
-  if (auto gone = write(db, kept.table, "delete from {table} where " + column + " = $1", {value}); !gone || !kept.up) {
-    return gone;
-  }
-  return write(db, kept.table, insert, {value});
+// A version is any text.
+Sql<void> read_diesel(Driver& db, ForeignHistory& history) {
+  auto versions = ask_list(db, history.table, "select version from {table} order by version");
+  if (!versions) return std::unexpected(versions.error());
+  history.versions = std::move(*versions);
+  return {};
 }
-
-Sql<void> read_by_version(Driver& db, ForeignHistory& history) {
-  return read_versions(db, history, "select version from {table} order by version");
-}
-Sql<void> keep_by_version(Driver& db, const KeptStep& kept) {
-  return replace_row(db, kept, "version", kept.step.id.value, "insert into {table} (version) values ($1)");
-}
+std::vector<Query> keep_diesel(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
 
 bool has_file(const KnownStep& step) { return !step.script.empty(); }
 
-// Builds ids as source/sql_migrate.cpp does: of several files with one number, the first has that number as its id.
 Sql<void> read_files(Driver& db, ForeignHistory& history) {
-  auto names = ask_list(db, history.table, "select id from {table}");
-  if (!names) return std::unexpected(names.error());
-  std::ranges::sort(*names);
-  std::set<std::string> numbers;
-  for (const std::string& name : *names) {
-    const std::string number = version_in(name);
-    const bool first = numbers.insert(step_key(StepId{number})).second;
-    const std::string rest = name.substr(std::min(number.size() + 1, name.size()));
-    history.versions.push_back(first ? number : number + "-" + rest.substr(0, rest.rfind('.')));
-  }
-  history.scripts = std::move(*names);
-  return {};
+  return read_names(db, history, "select id from {table} order by id");
 }
-Sql<void> keep_file(Driver& db, const KeptStep& kept) {
-  if (!has_file(kept.step)) return {};
-  return replace_row(db, kept, "id", kept.step.script,
-                     "insert into {table} (id, applied_at) values ($1, current_timestamp)");
+std::vector<Query> keep_file(const KeptStep& kept) {
+  return replace_row(kept, "id", kept.step.script,
+                     {"insert into {table} (id, applied_at) values ($1, current_timestamp)", {kept.step.script}});
 }
 
-Sql<void> read_names(Driver& db, ForeignHistory& history) {
-  return read_versions(db, history, "select name from {table} order by run_on, id");
+Sql<void> read_stems(Driver& db, ForeignHistory& history) {
+  return read_names(db, history, "select name from {table} order by run_on, id");
 }
-Sql<void> keep_name(Driver& db, const KeptStep& kept) {
-  if (!has_file(kept.step)) return {};
-  const auto write_row = [&](const KnownStep& step) {
-    return replace_row(db, kept, "name", step.script.substr(0, step.script.rfind('.')),
-                       "insert into {table} (name, run_on) values ($1, current_timestamp)");
+RowKey key_of_stem(const KnownStep& step) {
+  return {step.script.substr(0, step.script.rfind('.')), key_of_name(step).loose};
+}
+std::vector<Query> keep_stem(const KeptStep& kept) {
+  const auto row_of = [&](const KnownStep& step) {
+    const std::string name = key_of_stem(step).exact;
+    return replace_row(kept, "name", name,
+                       {"insert into {table} (name, run_on) values ($1, current_timestamp)", {name}});
   };
-  auto done = write_row(kept.step);
-  if (!kept.up) return done;
+  std::vector<Query> queries = row_of(kept.step);
+  if (!kept.up) return queries;
   // The tool requires rows in file order, so the steps that ran ahead of a deferred one are reinserted after it.
-  std::set<std::string> ahead;
-  for (const StepId& id : kept.applied) {
-    if (compare_ids(id.value, kept.step.id.value) > 0) ahead.insert(step_key(id));
-  }
+  std::set<std::string> applied;
+  for (const StepId& id : kept.applied) applied.insert(step_key(id));
+  bool later = false;
   for (const KnownStep& step : kept.directory) {
-    if (done && !ahead.empty() && ahead.contains(step_key(step.id))) done = write_row(step);
+    if (later && applied.contains(step_key(step.id))) {
+      for (Query& query : row_of(step)) queries.push_back(std::move(query));
+    }
+    later = later || same_id(step.id, kept.step.id);
   }
-  return done;
+  return queries;
 }
 
 }  // namespace
 
-const ForeignTool kDieselTable{.name = "Diesel",
-                               .columns = "run_on version",
-                               .only_these = true,
-                               .read = read_by_version,
-                               .keep = keep_by_version};
-const ForeignTool kSupabaseTable{
-    .name = "Supabase", .columns = "statements version", .read = read_by_version, .keep = keep_by_version};
+const ForeignTool kDieselTable{
+    .name = "Diesel", .columns = "run_on version", .only_these = true, .read = read_diesel, .keep = keep_diesel};
 const ForeignTool kSqlMigrateTable{.name = "sql-migrate",
                                    .columns = "applied_at id",
                                    .only_these = true,
                                    .read = read_files,
                                    .keep = keep_file,
-                                   .knows = has_file};
+                                   .knows = has_file,
+                                   .key_of = key_of_name};
 const ForeignTool kNodePgMigrateTable{.name = "node-pg-migrate",
                                       .columns = "run_on id name",
                                       .only_these = true,
-                                      .read = read_names,
-                                      .keep = keep_name,
-                                      .knows = has_file};
+                                      .read = read_stems,
+                                      .keep = keep_stem,
+                                      .knows = has_file,
+                                      .key_of = key_of_stem};
 
 }  // namespace syzygy::migration

@@ -16,13 +16,7 @@ Sql<void> read_dbmate(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-Sql<void> keep_dbmate(Driver& db, const KeptStep& kept) {
-  const std::vector<std::string> version{kept.step.id.value};
-  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", version); !gone || !kept.up) {
-    return gone;
-  }
-  return write(db, kept.table, "insert into {table} (version) values ($1)", version);
-}
+std::vector<Query> keep_dbmate(const KeptStep& kept) { return replace_row(kept, "version", kept.step.id.value); }
 
 }  // namespace
 

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "history/foreign/tool.h"
-#include "migration/source/formats.h"
 
 namespace syzygy::migration {
 namespace {
@@ -21,11 +20,13 @@ Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
        "select version from {table} where success and type in " + baselines + " order by installed_rank desc",
        "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
        "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)",
-       "select version from {table} where not success"});
+       "select version from {table} where not success",
+       "select version from {table} where version is not null and type in ('JDBC', 'SPRING_JDBC', 'CUSTOM')"});
   if (!all) return std::unexpected(all.error());
   const Rows& baseline = (*all)[1];
   const Rows& failed = (*all)[3];
   history.versions = first_column(all->front());
+  history.programs = first_column((*all)[4]);
   if (!baseline.empty()) history.baseline = baseline.front()[0];
   for (const Row& row : (*all)[2]) history.repeatables.emplace_back(row[0], row[1]);
   history.dirty = !failed.empty();
@@ -34,30 +35,29 @@ Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
 }
 
 // Flyway's checksum is a number, followed by refinery's.
-std::string sum_of(const KnownStep& step) { return step.checksum.substr(0, step.checksum.find(kRefinerySum)); }
+std::string sum_of(const KnownStep& step) { return step.checksum.substr(0, step.checksum.find(' ')); }
 
 bool knows_flyway(const KnownStep& step) {
   const std::string sum = sum_of(step);
   return is_number(sum.substr(sum.starts_with('-') ? 1 : 0));
 }
 
-Sql<void> keep_flyway(Driver& db, const KeptStep& kept) {
+std::vector<Query> keep_flyway(const KeptStep& kept) {
   const KnownStep& step = kept.step;
-  if (!knows_flyway(step)) return {};  // the directory is not Flyway's any more
   std::string version = step.id.value;
   const bool baseline = version.ends_with(kBaselineSuffix);
   if (baseline) version.resize(version.size() - kBaselineSuffix.size());
-  if (!kept.up) return write(db, kept.table, "delete from {table} where version = $1", {version});
+  if (!kept.up) return replace_row(kept, "version", version);
   std::string description = step.name;
   std::ranges::replace(description, '_', ' ');
   std::vector<std::string> params{description, step.script, sum_of(step), std::string(kept.who.substr(0, 100))};
   if (!step.repeatable) params.push_back(version);
-  return write(db, kept.table,
-               "insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
-               "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
-                   std::string(step.repeatable ? "null" : "$5") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
-                   "', $2, cast($3 as integer), $4, cast(" + kept.took_ms + " as integer), true from {table}",
-               params);
+  return {
+      Query{"insert into {table} (installed_rank, version, description, type, script, checksum, installed_by, "
+            "execution_time, success) select coalesce(max(installed_rank), 0) + 1, " +
+                std::string(step.repeatable ? "null" : "$5") + ", $1, '" + (baseline ? "SQL_BASELINE" : "SQL") +
+                "', $2, cast($3 as integer), $4, cast(" + kept.took_ms + " as integer), true from {table}",
+            params}};
 }
 
 }  // namespace

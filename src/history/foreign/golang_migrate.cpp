@@ -15,18 +15,25 @@ Sql<void> read_golang_migrate(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-Sql<void> keep_golang_migrate(Driver& db, const KeptStep& kept) {
+std::vector<Query> keep_golang_migrate(const KeptStep& kept) {
   const ForeignVersion version = foreign_version(kept.directory, kept.applied);
   if (!version.possible) return {};
-  if (auto gone = write(db, kept.table, "delete from {table}"); !gone || !version.version) return gone;
-  return write(db, kept.table, "insert into {table} (version, dirty) values ($1, false)", {*version.version});
+  std::vector<Query> queries{Query{"delete from {table}"}};
+  if (version.version)
+    queries.push_back({"insert into {table} (version, dirty) values ($1, false)", {*version.version}});
+  return queries;
+}
+
+// Harbor adds a column of its own.
+bool fits_golang_migrate(const Driver::ForeignTable& table) {
+  return table.columns.size() == 2 || says_migration(table);
 }
 
 }  // namespace
 
 const ForeignTool kGolangMigrateTable{.name = "golang-migrate",
                                       .columns = "dirty version",
-                                      .only_these = true,
+                                      .fits = fits_golang_migrate,
                                       .read = read_golang_migrate,
                                       .keep = keep_golang_migrate,
                                       .clears_mark = "its `force` command"};

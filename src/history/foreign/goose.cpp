@@ -14,13 +14,11 @@ Sql<void> read_goose(Driver& db, ForeignHistory& history) {
   return {};
 }
 
-Sql<void> keep_goose(Driver& db, const KeptStep& kept) {
-  const std::vector<std::string> version{step_key(kept.step.id)};
-  if (!is_number(version.front())) return {};
-  if (auto gone = write(db, kept.table, "delete from {table} where version_id = $1", version); !gone || !kept.up) {
-    return gone;
-  }
-  return write(db, kept.table, "insert into {table} (version_id, is_applied) values ($1, true)", version);
+std::vector<Query> keep_goose(const KeptStep& kept) {
+  const std::string version = step_key(kept.step.id);
+  if (!is_number(version)) return {};
+  return replace_row(kept, "version_id", version,
+                     {"insert into {table} (version_id, is_applied) values ($1, true)", {version}});
 }
 
 }  // namespace

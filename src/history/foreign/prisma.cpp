@@ -7,11 +7,16 @@ namespace syzygy::migration {
 namespace {
 
 Sql<void> read_prisma(Driver& db, ForeignHistory& history) {
-  return read_versions(
+  const auto failed =
+      ask_list(db, history.table,
+               "select migration_name from {table} where finished_at is null and rolled_back_at is null order by "
+               "migration_name");
+  if (!failed) return std::unexpected(failed.error());
+  history.dirty = !failed->empty();
+  if (history.dirty) history.half_way = failed->front();
+  return read_names(
       db, history,
-      "select migration_name from {table} where finished_at is not null and rolled_back_at is null order by "
-      "migration_name",
-      "select migration_name from {table} where finished_at is null and rolled_back_at is null order by "
+      "select distinct migration_name from {table} where finished_at is not null and rolled_back_at is null order by "
       "migration_name");
 }
 
@@ -24,19 +29,13 @@ std::string row_id(const KnownStep& step) {
   return id;
 }
 
-Sql<void> keep_prisma(Driver& db, const KeptStep& kept) {
+std::vector<Query> keep_prisma(const KeptStep& kept) {
   const KnownStep& step = kept.step;
-  if (!knows_prisma(step)) return {};  // the directory is not Prisma's any more
-  if (auto gone = write(db, kept.table, "delete from {table} where migration_name = $1 and rolled_back_at is null",
-                        {step.script});
-      !gone || !kept.up) {
-    return gone;
-  }
-  return write(
-      db, kept.table,
-      "insert into {table} (id, checksum, finished_at, migration_name, started_at, applied_steps_count) values "
-      "($1, $2, current_timestamp, $3, current_timestamp, 1)",
-      {row_id(step), step.checksum.substr(kPrismaSum.size()), step.script});
+  return replace_row(
+      kept, "rolled_back_at is null and migration_name", step.script,
+      {"insert into {table} (id, checksum, finished_at, migration_name, started_at, applied_steps_count) values "
+       "($1, $2, current_timestamp, $3, current_timestamp, 1)",
+       {row_id(step), step.checksum.substr(kPrismaSum.size()), step.script}});
 }
 
 }  // namespace
@@ -46,6 +45,7 @@ const ForeignTool kPrismaTable{.name = "Prisma",
                                .read = read_prisma,
                                .keep = keep_prisma,
                                .knows = knows_prisma,
+                               .key_of = key_of_name,
                                .clears_mark = "`prisma migrate resolve`"};
 
 }  // namespace syzygy::migration

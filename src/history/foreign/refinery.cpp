@@ -14,7 +14,17 @@ Sql<void> read_refinery(Driver& db, ForeignHistory& history) {
   return read_versions(db, history, "select version from {table} order by version");
 }
 
-bool knows_refinery(const KnownStep& step) { return step.checksum.contains(kRefinerySum); }
+bool knows_refinery(const KnownStep& step) {
+  return step.checksum.contains(kRefinerySum) || step.checksum.contains(kRefineryInt8Sum);
+}
+
+// The checksum that follows `prefix`; empty if there is none.
+std::string sum_after(const std::string& checksum, std::string_view prefix) {
+  const auto at = checksum.find(prefix);
+  if (at == std::string::npos) return "";
+  const std::string rest = checksum.substr(at + prefix.size());
+  return rest.substr(0, rest.find(' '));
+}
 
 std::string rfc3339(std::chrono::system_clock::time_point now) {
   const auto at = std::chrono::floor<std::chrono::milliseconds>(now);
@@ -29,15 +39,15 @@ std::string rfc3339(std::chrono::system_clock::time_point now) {
   return text;
 }
 
-Sql<void> keep_refinery(Driver& db, const KeptStep& kept) {
-  if (!knows_refinery(kept.step)) return {};  // the directory is not refinery's any more
-  const std::string version = step_key(kept.step.id);
-  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", {version}); !gone || !kept.up) {
-    return gone;
-  }
-  const std::string sum = kept.step.checksum.substr(kept.step.checksum.find(kRefinerySum) + kRefinerySum.size());
-  return write(db, kept.table, "insert into {table} (version, name, applied_on, checksum) values ($1, $2, $3, $4)",
-               {version, kept.step.name, rfc3339(std::chrono::system_clock::now()), sum});
+// The type of the column shows whether refinery was built with int8-versions.
+std::vector<Query> keep_refinery(const KeptStep& kept) {
+  const KnownStep& step = kept.step;
+  const std::string version = step_key(step.id);
+  return replace_row(kept, "version", version,
+                     {"insert into {table} (version, name, applied_on, checksum) values ($1, $2, $3, case when " +
+                          kept.db.column_type(kept.table, "version") + " in ('int8', 'bigint') then $4 else $5 end)",
+                      {version, step.name, rfc3339(std::chrono::system_clock::now()),
+                       sum_after(step.checksum, kRefineryInt8Sum), sum_after(step.checksum, kRefinerySum)}});
 }
 
 }  // namespace
@@ -47,6 +57,7 @@ const ForeignTool kRefineryTable{.name = "refinery",
                                  .only_these = true,
                                  .read = read_refinery,
                                  .keep = keep_refinery,
-                                 .knows = knows_refinery};
+                                 .knows = knows_refinery,
+                                 .reverts = false};
 
 }  // namespace syzygy::migration

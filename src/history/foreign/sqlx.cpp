@@ -15,21 +15,17 @@ Sql<void> read_sqlx(Driver& db, ForeignHistory& history) {
 
 bool knows_sqlx(const KnownStep& step) { return step.checksum.starts_with(kSqlxSum) && is_number(step_key(step.id)); }
 
-Sql<void> keep_sqlx(Driver& db, const KeptStep& kept) {
-  if (!knows_sqlx(kept.step)) return {};  // the directory is not sqlx's any more
+std::vector<Query> keep_sqlx(const KeptStep& kept) {
   const std::string version = step_key(kept.step.id);
-  if (auto gone = write(db, kept.table, "delete from {table} where version = $1", {version}); !gone || !kept.up) {
-    return gone;
-  }
   std::string description = kept.step.name;
   std::ranges::replace(description, '_', ' ');
-  const std::string sum = db.bytes(std::string_view(kept.step.checksum).substr(kSqlxSum.size()));
-  return write(
-      db, kept.table,
-      "insert into {table} (version, description, installed_on, success, checksum, execution_time) values ($1, "
-      "$2, current_timestamp, true, " +
-          sum + ", " + kept.took_ms + " * 1000000)",
-      {version, description});
+  const std::string sum = kept.db.bytes(std::string_view(kept.step.checksum).substr(kSqlxSum.size()));
+  return replace_row(
+      kept, "version", version,
+      {"insert into {table} (version, description, installed_on, success, checksum, execution_time) values ($1, "
+       "$2, current_timestamp, true, " +
+           sum + ", " + kept.took_ms + " * 1000000)",
+       {version, description}});
 }
 
 }  // namespace

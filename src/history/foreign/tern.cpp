@@ -12,10 +12,10 @@ Sql<void> read_tern(Driver& db, ForeignHistory& history) {
   return read_versions(db, history, "select version from {table} where version > 0 order by version");
 }
 
-Sql<void> keep_tern(Driver& db, const KeptStep& kept) {
+std::vector<Query> keep_tern(const KeptStep& kept) {
   const ForeignVersion version = foreign_version(kept.directory, kept.applied);
   if (!version.possible) return {};
-  return write(db, kept.table, "update {table} set version = $1", {version.version.value_or("0")});
+  return {Query{"update {table} set version = $1", {version.version.value_or("0")}}};
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // tool.h - how one tool's history table is recognised, read and kept in sync.
 //
 // A table is recognised by its columns, because every tool lets users rename it. Each tool that Syzygy reads is defined
-// in a file here and listed in tools.cpp. Only `read` and `keep` touch the database, in the caller's transaction.
+// in a file here and listed in tools.cpp. Only `read` touches the database, in the caller's transaction.
 #pragma once
 
 #include <string>
@@ -15,7 +15,8 @@ namespace syzygy::migration {
 
 // A step that was just applied or reverted, for the tool's own table.
 struct KeptStep {
-  std::string_view table;  // as SQL must spell it
+  const SqlSyntax& db;
+  const std::string& table;  // as SQL must spell it
   bool up = true;
   KnownStep step;  // as the directory knows it
   const std::vector<KnownStep>& directory;
@@ -33,12 +34,18 @@ struct ForeignTool {
   std::string_view beside = {};  // a table that the tool always creates with it
   // Reads the table. nullptr: it can only be detected.
   Sql<void> (*read)(Driver& db, ForeignHistory& history) = nullptr;
-  // Leaves the table unchanged if it cannot represent the step. nullptr: it is never kept.
-  Sql<void> (*keep)(Driver& db, const KeptStep& kept) = nullptr;
+  // The statements that record a step that it `knows`; none if the table cannot represent it. nullptr: it is never
+  // kept.
+  std::vector<Query> (*keep)(const KeptStep& kept) = nullptr;
   // Whether the table can record this step. nullptr: any step.
   bool (*knows)(const KnownStep& step) = nullptr;
+  // How ForeignHistory::rows name a step. nullptr: the table has versions.
+  RowKey (*key_of)(const KnownStep& step) = nullptr;
+  // A query with a row if the table holds a history at all. Empty: it always does.
+  std::string_view in_use = {};
   std::string_view clears_mark = "that tool";  // how to clear the dirty state
   bool runs_sql_files = true;                  // so it may have applied this directory
+  bool reverts = true;                         // otherwise a missing row cannot mean that it has reverted the migration
 };
 
 extern const ForeignTool kGolangMigrateTable;  // golang_migrate.cpp
@@ -48,10 +55,11 @@ extern const ForeignTool kFlywayTable;         // flyway.cpp
 extern const ForeignTool kAtlasTable;          // atlas.cpp
 extern const ForeignTool kSqlxTable;           // sqlx.cpp
 extern const ForeignTool kPrismaTable;         // prisma.cpp
-extern const ForeignTool kDieselTable;         // by_row.cpp, as the next three
-extern const ForeignTool kSupabaseTable;
+extern const ForeignTool kDieselTable;         // by_row.cpp, as the next two
 extern const ForeignTool kSqlMigrateTable;
 extern const ForeignTool kNodePgMigrateTable;
+extern const ForeignTool kSupabaseTable;  // supabase.cpp
+extern const ForeignTool kDrizzleTable;   // drizzle.cpp
 extern const ForeignTool kTernTable;      // tern.cpp
 extern const ForeignTool kRefineryTable;  // refinery.cpp
 
@@ -66,14 +74,22 @@ std::vector<std::string> words_of(std::string_view text);
 bool is_number(std::string_view text);
 // "20240131093000_add_email.sql" -> "20240131093000"; a name without a number stays as it is.
 std::string version_in(std::string_view name);
+// The script's name, and its number.
+RowKey key_of_name(const KnownStep& step);
+// Whether the table's name suggests a history, for columns that application tables can have too.
+bool says_migration(const Driver::ForeignTable& table);
 
-// In each `sql` below, {table} is filled in.
+// In each query below and from `keep`, {table} stands for the table.
+std::string with_table(std::string_view sql, std::string_view table);
 // One round trip.
 Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql);
 std::vector<std::string> first_column(const Rows& rows);
 Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql);
-// Deferred. Does nothing if the table has been dropped.
-Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params = {});
+// Deletes the row with that value, and for an up step inserts it again: with `insert`, or else with that column alone.
+std::vector<Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
+                               Query insert = {});
+// `names` selects the applied scripts, for key_of_name().
+Sql<void> read_names(Driver& db, ForeignHistory& history, std::string_view names);
 // `applied` selects the versions. `half_way`, if given, selects the partly applied ones.
 Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way = {});
 

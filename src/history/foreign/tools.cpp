@@ -2,15 +2,16 @@
 #include <sstream>
 
 #include "history/foreign/tool.h"
+#include "history/ledger.h"
+#include "migration/source/formats.h"
 
 namespace syzygy::migration {
 namespace {
 
-// Application tables can have these columns too, so the name must suggest a history.
-bool says_migration(const Driver::ForeignTable& table) {
-  std::string name = table.name;
-  std::ranges::transform(name, name.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-  return name.contains("migrat");
+// Supabase has a table with the same columns, whose version is text.
+bool fits_ecto(const Driver::ForeignTable& table) {
+  const auto version = std::ranges::find(table.columns, "version") - table.columns.begin();
+  return table.types[static_cast<std::size_t>(version)].contains("int");
 }
 
 // These can only be detected. The first ones run SQL files; the others run programs or their own formats.
@@ -19,15 +20,19 @@ constexpr ForeignTool kMyBatis{
     .name = "MyBatis Migrations", .columns = "applied_at id description", .only_these = true};
 constexpr ForeignTool kDbdeploy{.name = "dbdeploy", .columns = "change_number description"};
 constexpr ForeignTool kPlay{.name = "Play", .columns = "revert_script apply_script hash"};
-constexpr ForeignTool kDrizzle{
-    .name = "Drizzle", .columns = "hash id created_at", .only_these = true, .fits = says_migration};
+// Its engine has this table even if another tool runs the migrations. Version 1 lists them in a second one.
+constexpr ForeignTool kHasura{.name = "Hasura",
+                              .columns = "hasura_uuid cli_state",
+                              .in_use =
+                                  "select 1 from {table} where cast(cli_state as text) ~ '\"[0-9]+\": ?(true|false)' "
+                                  "or pg_catalog.to_regclass('hdb_catalog.schema_migrations') is not null"};
 constexpr ForeignTool kRails{.name = "Rails",
                              .columns = "version",
                              .only_these = true,
                              .beside = "ar_internal_metadata",
                              .runs_sql_files = false};
 constexpr ForeignTool kEcto{
-    .name = "Ecto", .columns = "inserted_at version", .only_these = true, .runs_sql_files = false};
+    .name = "Ecto", .columns = "inserted_at version", .only_these = true, .fits = fits_ecto, .runs_sql_files = false};
 constexpr ForeignTool kDjango{
     .name = "Django", .columns = "app name applied id", .only_these = true, .runs_sql_files = false};
 constexpr ForeignTool kAlembic{
@@ -46,15 +51,6 @@ constexpr ForeignTool kPhinx{
     .name = "Phinx", .columns = "migration_name version start_time end_time", .runs_sql_files = false};
 constexpr ForeignTool kDoctrine{
     .name = "Doctrine", .columns = "executed_at version execution_time", .only_these = true, .runs_sql_files = false};
-
-std::string filled(std::string_view text, std::string_view table) {
-  constexpr std::string_view kPlace = "{table}";
-  std::string sql(text);
-  for (std::size_t at = sql.find(kPlace); at != std::string::npos; at = sql.find(kPlace, at + table.size())) {
-    sql.replace(at, kPlace.size(), table);
-  }
-  return sql;
-}
 
 // `table` as SQL spells it, with another name in the same schema.
 std::string neighbour(const Driver::ForeignTable& table, std::string_view name) {
@@ -84,7 +80,8 @@ const std::vector<const ForeignTool*>& foreign_tools() {
                                                         &kMyBatis,
                                                         &kDbdeploy,
                                                         &kPlay,
-                                                        &kDrizzle,
+                                                        &kDrizzleTable,
+                                                        &kHasura,
                                                         &kEcto,
                                                         &kDjango,
                                                         &kAlembic,
@@ -136,9 +133,22 @@ std::string version_in(std::string_view name) {
   return std::string(end == 0 ? name : name.substr(0, end));
 }
 
+RowKey key_of_name(const KnownStep& step) { return {step.script, step_key(StepId{version_in(step.id.value)})}; }
+
+bool says_migration(const Driver::ForeignTable& table) { return lower_case(table.name).contains("migrat"); }
+
+std::string with_table(std::string_view sql, std::string_view table) {
+  constexpr std::string_view kPlace = "{table}";
+  std::string text(sql);
+  for (std::size_t at = text.find(kPlace); at != std::string::npos; at = text.find(kPlace, at + table.size())) {
+    text.replace(at, kPlace.size(), table);
+  }
+  return text;
+}
+
 Sql<std::vector<Rows>> ask_all(Driver& db, std::string_view table, const std::vector<std::string>& sql) {
   std::vector<Query> queries;
-  for (const std::string& one : sql) queries.push_back({filled(one, table)});
+  for (const std::string& one : sql) queries.push_back({with_table(one, table)});
   return db.query_all(queries);
 }
 
@@ -149,13 +159,27 @@ std::vector<std::string> first_column(const Rows& rows) {
 }
 
 Sql<std::vector<std::string>> ask_list(Driver& db, std::string_view table, std::string_view sql) {
-  const auto rows = db.query(filled(sql, table));
+  const auto rows = db.query(with_table(sql, table));
   if (!rows) return std::unexpected(rows.error());
   return first_column(*rows);
 }
 
-Sql<void> write(Driver& db, std::string_view table, std::string_view sql, const std::vector<std::string>& params) {
-  return db.write_if_exists(std::string(table), {filled(sql, table), params});
+std::vector<Query> replace_row(const KeptStep& kept, const std::string& column, const std::string& value,
+                               Query insert) {
+  std::vector<Query> queries{Query{"delete from {table} where " + column + " = $1", {value}}};
+  if (insert.sql.empty()) insert = {"insert into {table} (" + column + ") values ($1)", {value}};
+  if (kept.up) queries.push_back(std::move(insert));
+  return queries;
+}
+
+Sql<void> read_names(Driver& db, ForeignHistory& history, std::string_view names) {
+  const auto list = ask_list(db, history.table, names);
+  if (!list) return std::unexpected(list.error());
+  for (const std::string& name : *list) {
+    history.versions.push_back(version_in(name));
+    history.rows.push_back({name, step_key(StepId{history.versions.back()})});
+  }
+  return {};
 }
 
 Sql<void> read_versions(Driver& db, ForeignHistory& history, std::string_view applied, std::string_view half_way) {
