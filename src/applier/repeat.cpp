@@ -42,7 +42,7 @@ bool any_action(const PlannedStep& step, std::size_t index, bool (*holds)(const 
 
 std::string fingerprint(const PlannedStep& step, std::size_t done) {
   std::string all;
-  for (std::size_t i = 0; i < done; ++i) all.append(step.statements[i].text).push_back('\0');
+  for (std::size_t i = 0; i < done; ++i) all.append(step.statements[i].sql()).push_back('\0');
   return sha256_hex(all).substr(0, kFingerprint);
 }
 

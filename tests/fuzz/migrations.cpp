@@ -155,20 +155,22 @@ SYZYGY_FUZZ_TARGET(statements) {
   if (!statements && is_utf8(text)) require_placed(statements.error(), kFile, text);
   if (!statements) return;
   std::size_t end = 0;
+  bool after_copy = false;  // its rows follow it
   for (const Statement& statement : *statements) {
     require(!statement.text.empty() && statement.offset >= end, "statements follow each other", statement.text);
     require(text.substr(statement.offset).starts_with(statement.text), "a statement stands where it says");
     require(statement.place.line == line_of(text, statement.offset), "a statement's line is right", statement.text);
-    only_comments(dialect, text.substr(end, statement.offset - end));
+    if (!after_copy) only_comments(dialect, text.substr(end, statement.offset - end));
+    after_copy = !statement.runs_as.empty();
     end = statement.offset + statement.text.size();
-    const auto alone = split_statements(dialect, statement.text, kFile);
-    require(alone && alone->size() == 1 && alone->front().text == statement.text, "a statement is one statement",
+    const auto alone = split_statements(dialect, statement.sql(), kFile);
+    require(alone && alone->size() == 1 && alone->front().text == statement.sql(), "a statement is one statement",
             statement.text);
     const std::string shown = excerpt(dialect, statement.text);
     require(shown.size() <= 83, "an excerpt is short", shown);
     if (is_utf8(statement.text)) require_shown(shown, "an excerpt");
   }
-  only_comments(dialect, text.substr(end));
+  if (!after_copy) only_comments(dialect, text.substr(end));
 }
 
 SYZYGY_FUZZ_TARGET(meaning) {

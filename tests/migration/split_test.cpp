@@ -116,11 +116,11 @@ TEST(Split, RefusesWithPlaceAndWayOut) {
       {kP, "SELECT 1;\n\\connect other", "SQL_SHELL_COMMAND", "f.sql:2:1: \"\\connect\""},
       {kP, "\\i other.sql", "SQL_SHELL_COMMAND", "that file's statements"},
       {kP, "\\copy t from 'x'", "SQL_SHELL_COMMAND", "INSERT"},
-      {kP, "SELECT 1;\n\\restrict abc\n", "SQL_SHELL_COMMAND", "pg_dump"},
+      {kP, "SELECT\n\\restrict abc\n1;", "SQL_SHELL_COMMAND", "pg_dump"},
       {kP, "\\c\x1b[31m other", "SQL_SHELL_COMMAND", "\"\\c [31m\""},
       {kP, "SELECT 1 \\gexec", "SQL_SHELL_COMMAND", "\\gexec"},
       {kS, "SELECT 1;\n.read x", "SQL_SHELL_COMMAND", "f.sql:2:1"},
-      {kP, "copy t (a) from stdin;\n1\t'\n\\.\n", "SQL_COPY_STDIN", "f.sql:1:17: COPY FROM STDIN"},
+      {kP, "copy t (a) from stdin csv;\n1\t'\n\\.\n", "SQL_COPY_STDIN", "f.sql:1:17: COPY FROM STDIN"},
       {kP, "COPY t TO STDOUT", "SQL_COPY_STDIN", "TO STDOUT"},
   };
   for (const auto& c : cases) {

@@ -109,7 +109,7 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_alone(const Conte
   const auto before = commits == Commits::kNever ? std::nullopt : recovery->transactions_begun();
   if (context.stop.stop_requested()) return refused({SqlError::Kind::kCancelled, kStopped, "", 0});
   waits.on_statement(index);
-  auto done = db_->run(step.statements[index].text, waits);
+  auto done = db_->run(step.statements[index].sql(), waits);
   if (done) return {};
   Refused failed{std::move(done.error()), index, ""};
   if (commits != Commits::kNever && failed.error.kind != SqlError::Kind::kLost) {

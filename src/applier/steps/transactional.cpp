@@ -42,7 +42,7 @@ Sql<void> GuardedTarget::submit_statements(const Context& context, std::size_t f
     const bool announce = i > from && (i - from) % every == 0 && does_work(step, i);
     auto done = warn_of_hidden_rows(context, i, waits);
     if (done) done = take_locks(waiting, step, i);
-    if (done) done = db_->submit({step.statements[i].text, i, announce}, waits);
+    if (done) done = db_->submit({step.statements[i].sql(), i, announce}, waits);
     // The server parses a whole message with the settings that it had when the message arrived.
     if (done && other_syntax && sets_syntax(step, i)) done = db_->send();
     if (done) continue;

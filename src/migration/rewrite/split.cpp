@@ -33,6 +33,14 @@ struct Half {
   std::size_t last = 0;
 };
 
+bool has_copy_rows(const Script& script) {
+  Lexer lexer(Dialect::kPostgres, script.text);
+  while (const auto token = lexer.next()) {
+    if (token->kind == LexemeKind::kCopyRows) return true;
+  }
+  return false;
+}
+
 Result<Half> read_half(Dialect dialect, const Script& script) {
   Half half;
   auto statements = statements_of(dialect, script);
@@ -867,6 +875,11 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
   if (migration.repeatable) {
     SplitResult result;
     result.why_not = "a repeatable migration always runs as a whole";
+    return result;
+  }
+  if (has_copy_rows(migration.up) || (migration.down && has_copy_rows(*migration.down))) {
+    SplitResult result;
+    result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";
     return result;
   }
   return Splitter(migration, before, options).split();

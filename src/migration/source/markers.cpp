@@ -58,6 +58,7 @@ class MarkerReader {
         if (auto checked = check_block(token->text); !checked) return std::unexpected(checked.error());
         continue;
       }
+      if (token->kind != LexemeKind::kLineComment) continue;
       const std::string_view body = trimmed(token->text.substr(2));
       if (options_.sqlx && token->offset == 0 && body.starts_with("no-transaction")) script_->no_transaction = true;
       if (!body.starts_with(kPrefix)) {

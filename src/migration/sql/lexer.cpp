@@ -108,7 +108,38 @@ std::optional<Lexeme> Lexer::dollar_string() {
   return make(LexemeKind::kString, close + tag.size());
 }
 
+// Also finds the rows that follow, if it ends a line `COPY ... FROM stdin;`.
+Lexeme Lexer::semicolon() {
+  constexpr std::string_view kCopy = "COPY ";
+  constexpr std::string_view kFromStdin = " FROM STDIN";
+  const bool may_copy =
+      dialect_ == Dialect::kPostgres && at(position_ + 1) == '\n' && rows_end_ != std::string_view::npos;
+  std::string_view line = may_copy ? text_.substr(0, position_) : std::string_view();
+  line.remove_prefix(line.rfind('\n') + 1);
+  if (line.size() > kFromStdin.size() && std::ranges::equal(line.substr(0, kCopy.size()), kCopy, {}, upper) &&
+      std::ranges::equal(line.substr(line.size() - kFromStdin.size()), kFromStdin, {}, upper)) {
+    constexpr std::string_view kEnd = "\n\\.";
+    std::size_t end = text_.find(kEnd, position_);
+    while (end != std::string_view::npos && end + kEnd.size() < text_.size() && text_[end + kEnd.size()] != '\n') {
+      end = text_.find(kEnd, end + 1);
+    }
+    rows_end_ = end == std::string_view::npos ? end : end + kEnd.size();
+  }
+  return make(LexemeKind::kSemicolon, position_ + 1);
+}
+
+Lexeme Lexer::backslash() {
+  for (const std::string_view command : {"\\restrict ", "\\unrestrict "}) {
+    if (dialect_ != Dialect::kPostgres || !text_.substr(position_).starts_with(command)) continue;
+    std::size_t end = position_ + command.size();
+    while (continues_word(at(end))) ++end;
+    if (end == text_.size() || text_[end] == '\n') return make(LexemeKind::kRestrictLine, end);
+  }
+  return make(LexemeKind::kBackslash, position_ + 1);
+}
+
 std::optional<Lexeme> Lexer::next() {
+  if (position_ < rows_end_ && rows_end_ != std::string_view::npos) return make(LexemeKind::kCopyRows, rows_end_);
   while (position_ < text_.size() && is_space(text_[position_])) ++position_;
   if (position_ == text_.size()) return std::nullopt;
   const char c = text_[position_];
@@ -120,10 +151,10 @@ std::optional<Lexeme> Lexer::next() {
   if (c == '"') return quoted(LexemeKind::kQuotedName, position_, '"', true);
   if (!postgres && c == '`') return quoted(LexemeKind::kQuotedName, position_, '`', true);
   if (!postgres && c == '[') return quoted(LexemeKind::kQuotedName, position_, ']', false);
-  if (c == ';') return make(LexemeKind::kSemicolon, position_ + 1);
+  if (c == ';') return semicolon();
   if (c == '(') return make(LexemeKind::kOpen, position_ + 1);
   if (c == ')') return make(LexemeKind::kClose, position_ + 1);
-  if (c == '\\') return make(LexemeKind::kBackslash, position_ + 1);
+  if (c == '\\') return backslash();
   if (postgres && c == '$') {
     if (auto token = dollar_string()) return token;
     return make(LexemeKind::kSymbol, position_ + 1);

@@ -26,6 +26,8 @@ enum class LexemeKind : std::uint8_t {
   kBackslash,    // outside strings, a psql command
   kLineComment,  // without the line break
   kBlockComment,
+  kRestrictLine,  // pg_dump's `\restrict KEY` or `\unrestrict KEY`, which only concerns psql
+  kCopyRows,      // after a line `COPY ... FROM stdin;`: from its line break up to and including the line `\.`
   kUnterminated,
 };
 
@@ -35,8 +37,10 @@ struct Lexeme {
   std::string_view text;
 
   [[nodiscard]] std::size_t end() const { return offset + text.size(); }
+  // Also true for the parts of a dump that are not SQL.
   [[nodiscard]] bool is_comment() const {
-    return kind == LexemeKind::kLineComment || kind == LexemeKind::kBlockComment;
+    return kind == LexemeKind::kLineComment || kind == LexemeKind::kBlockComment || kind == LexemeKind::kRestrictLine ||
+           kind == LexemeKind::kCopyRows;
   }
   // Case-insensitive comparison with `word`, which must be uppercase.
   [[nodiscard]] bool is(std::string_view word) const;
@@ -57,10 +61,13 @@ class Lexer {
   Lexeme quoted(LexemeKind kind, std::size_t open, char close, bool doubling);
   Lexeme escape_string(std::size_t open);
   std::optional<Lexeme> dollar_string();
+  Lexeme semicolon();
+  Lexeme backslash();
 
   Dialect dialect_;
   std::string_view text_;
   std::size_t position_ = 0;
+  std::size_t rows_end_ = 0;  // of the last COPY rows that were found; npos: no line `\.` is left
 };
 
 // The name as the database stores it: a quoted one without its quotes and doublings, a bare one folded to lower case

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/sql/copy_rows.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/place_counter.h"
 
@@ -125,6 +126,13 @@ std::string instead_of(std::string_view command) {
   return "write SQL instead, or remove the line";
 }
 
+// The rows of the COPY whose last word `lexer` has just read. The caller's lexer does not advance.
+std::optional<Lexeme> rows_after(Lexer lexer) {
+  const auto end = lexer.next();
+  const auto rows = end && end->kind == LexemeKind::kSemicolon ? lexer.next() : std::nullopt;
+  return rows && rows->kind == LexemeKind::kCopyRows ? rows : std::nullopt;
+}
+
 }  // namespace
 
 Place place_in(const Statement& statement, std::size_t offset) {
@@ -167,7 +175,13 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
 
   while (auto token = lexer.next()) {
     const auto place = [&] { return places.advance(token->offset); };
-    if (token->is_comment()) {
+    if (token->kind == LexemeKind::kCopyRows) {
+      if (!open && !statements.empty() && !statements.back().runs_as.empty() && token->offset == end + 1) continue;
+      return refuse(place(), "SQL_COPY_STDIN",
+                    "COPY FROM STDIN is part of an earlier statement here; end that statement with a semicolon");
+    }
+    if (token->kind == LexemeKind::kRestrictLine && !open) continue;
+    if (token->is_comment() && token->kind != LexemeKind::kRestrictLine) {
       comments.push_back({std::string(token->text), place()});
       // goose's StatementEnd ends a statement without a semicolon. Other formats reject such a line.
       if (open && body.may_end() && ends_marked_statement(token->text)) close();
@@ -179,7 +193,7 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
       if (open) close();
       continue;
     }
-    if (token->kind == LexemeKind::kBackslash && dialect == Dialect::kPostgres) {
+    if (token->text.starts_with('\\') && dialect == Dialect::kPostgres) {
       const auto end_of_word = std::min(text.find_first_of(" \t\r\n", token->offset), text.size());
       const std::string_view command = text.substr(token->offset, end_of_word - token->offset);
       return refuse(place(), "SQL_SHELL_COMMAND",
@@ -191,10 +205,21 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
     }
     if (body.starts_with_copy() &&
         ((token->is("STDIN") && body.previous().is("FROM")) || (token->is("STDOUT") && body.previous().is("TO")))) {
-      return refuse(place(), "SQL_COPY_STDIN",
-                    "COPY " + std::string(token->is("STDIN") ? "FROM STDIN" : "TO STDOUT") +
-                        " needs a data stream, which a migration does not have; write INSERT statements (pg_dump "
-                        "--inserts), or COPY with a file on the server");
+      const auto rows = rows_after(lexer);
+      if (rows && rows->text.size() > kCopyRowsBytesMax) {
+        return refuse(place(), "SQL_COPY_STDIN",
+                      "the rows of this COPY exceed " + std::to_string(kCopyRowsBytesMax >> 20) +
+                          " MiB (the limit); load them with psql, and dump with pg_dump --exclude-table-data");
+      }
+      const std::string_view copy = text.substr(open->offset, token->end() - open->offset);
+      auto insert = rows ? copy_as_insert(copy, rows->text) : std::nullopt;
+      if (!insert) {
+        return refuse(place(), "SQL_COPY_STDIN",
+                      "COPY " + std::string(token->is("STDIN") ? "FROM STDIN" : "TO STDOUT") +
+                          " needs a data stream, which a migration does not have; write INSERT statements (pg_dump "
+                          "--inserts), or COPY with a file on the server");
+      }
+      open->runs_as = std::move(*insert);
     }
     if (!open) {
       if (statements.size() == kStatementsMax) {

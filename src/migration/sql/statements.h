@@ -2,7 +2,8 @@
 //
 // Splitting needs no database or grammar, only the dialect's tokens (lexer.h): strings, comments, dollar quotes,
 // parentheses, BEGIN ATOMIC bodies and SQLite's trigger bodies. So even statements that the parser rejects are split
-// correctly. Commands of psql and the sqlite3 shell (\connect, .read, COPY ... FROM STDIN) are rejected here.
+// correctly. Commands of psql and the sqlite3 shell (\connect, .read) are rejected here, except for what pg_dump
+// writes: \restrict, \unrestrict, and COPY ... FROM stdin with its rows.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +36,10 @@ struct Statement {
   std::size_t offset = 0;         // of `text` in the input, in bytes
   Place place;                    // of its first token
   std::vector<Comment> comments;  // those before it (after the previous statement) and inside it, in order
+  std::string runs_as = {};       // replaces a COPY ... FROM stdin (copy_rows.h); it holds row data, so never show it
+
+  // What to send to the database.
+  [[nodiscard]] const std::string& sql() const { return runs_as.empty() ? text : runs_as; }
 
   friend bool operator==(const Statement&, const Statement&) = default;
 };
