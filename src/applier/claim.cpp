@@ -1,9 +1,11 @@
-// claim.cpp - takes the fence, for an election or a break-glass run. Every wait polls with short transactions: a
-// blocked claimer would hold a snapshot, and the step that it waits for (CREATE INDEX CONCURRENTLY) would wait for it.
+// claim.cpp - takes the fence, for an election, or for a break-glass or local run. Every wait polls with short
+// transactions: a blocked claimer would hold a snapshot, and the step that it waits for (CREATE INDEX CONCURRENTLY)
+// would wait for it.
 #include <utility>
 
 #include "applier/guarded_target.h"
 #include "base/kill_point.h"
+#include "base/name.h"
 
 namespace syzygy::migration {
 namespace {
@@ -15,12 +17,24 @@ std::string blocker_text(const std::optional<Blocker>& blocker) {
   return blocker->session;
 }
 
+Error coordinated_error(const std::string& place, const Coordinated& by) {
+  return {ErrorCode::kFailedPrecondition,
+          "COORDINATED",
+          place + " is coordinated by a daemon (application " + legible(by.application) +
+              (by.target.empty() ? "" : ", target " + legible(by.target)) +
+              "), so a local run is refused. Nothing was applied. Point --database or DATABASE_URL at a development "
+              "database, or migrate this one through its daemon.",
+          {{"application", by.application}, {"target", by.target}},
+          std::nullopt};
+}
+
 }  // namespace
 
 void GuardedTarget::report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy,
-                                   const OnProgress& progress, std::string& last_reported) {
-  const std::string by =
-      blocker && blocker->break_glass ? "blocked by a break-glass run: " : "blocked by the old applier: ";
+                                   const OnProgress& progress, std::string& last_reported, bool local) {
+  const std::string by = local                             ? "blocked by another run: "
+                         : blocker && blocker->break_glass ? "blocked by a break-glass run: "
+                                                           : "blocked by the old applier: ";
   tell(progress, {.kind = Progress::Kind::kBlocked, .text = by + blocker_text(blocker), .blocker = blocker});
   // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy != BlockedPolicy::kTerminate || !blocker || blocker->pid == 0 || blocker->break_glass) return;
@@ -152,27 +166,41 @@ ClaimResult GuardedTarget::claim(const ClaimRequest& request, const OnProgress& 
   }
 }
 
+Result<void> GuardedTarget::refuse_coordinated() {
+  if (auto here = read_identity(); !here) return std::unexpected(here.error());
+  const auto by = reading<std::optional<Coordinated>>("read the fence", [&]() -> Sql<std::optional<Coordinated>> {
+    const auto version = ledger_.version();
+    if (!version) return std::unexpected(version.error());
+    if (*version == 0) return std::nullopt;
+    return ledger_.coordinated(here_);
+  });
+  if (!by) return std::unexpected(by.error());
+  if (*by) return std::unexpected(coordinated_error(describe(), **by));
+  return {};
+}
+
 BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, const OnProgress& progress,
                                                   std::stop_token stop) {
   const Deadline deadline(request.wait_max);
   if (auto connected = db_->connect(); !connected) return connected.error();
+  const std::string kind = request.local ? "local" : "break-glass";
   if (const std::string why = db_->why_no_step_lock(); !why.empty()) {
     return Error{
         ErrorCode::kFailedPrecondition,
         "BREAK_GLASS_NEEDS_DIRECT_CONNECTION",
-        "A break-glass run needs a direct connection: " + why + ". Set --database to the server's own address.",
+        "A " + kind + " run needs a direct connection: " + why + ". Set --database to the server's own address.",
         {},
         std::nullopt};
   }
   std::string last_reported;
   const auto give_up = [&](const SqlError& error) {
     db_->disconnect();
-    return BreakGlassResult{to_error(error, *db_, "start the break-glass run")};
+    return BreakGlassResult{to_error(error, *db_, "start the " + kind + " run")};
   };
   // Pauses between two polls. nullopt: poll again.
   const auto wait = [&](const std::optional<Blocker>& blocker) -> std::optional<BreakGlassResult> {
     if (deadline.over()) return BreakGlassResult{ClaimBlocked{blocker.value_or(Blocker{}), false}};
-    if (blocker) report_blocked(blocker, request.policy, progress, last_reported);
+    if (blocker) report_blocked(blocker, request.policy, progress, last_reported, request.local);
     if (!pause(options_.poll_interval, stop)) return BreakGlassResult{ClaimCancelled{false}};
     return std::nullopt;
   };
@@ -208,6 +236,14 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
       db_->rollback();
       return let_go(std::move(*other));
     }
+    if (request.local) {  // under the fence row, because a party may have joined since the caller checked
+      const auto by = ledger_.coordinated(here_);
+      if (!by) return give_up(by.error());
+      if (*by) {
+        db_->rollback();
+        return let_go(coordinated_error(describe(), **by));
+      }
+    }
     if (!fence.claim.fenced && !fence.claim.ended && !request.attest_stopped) {
       if (!old_run) old_run.emplace(request.unfenced_wait);
       if (!old_run->over()) {
@@ -229,7 +265,7 @@ BreakGlassResult GuardedTarget::break_glass_begin(const BreakGlass& request, con
     const ClaimRow mine{token, request.incarnation, request.round, true, true};
     auto written = ledger_.write_claim(mine, fence.claim);
     if (written && fence.target.empty() && !options_.target.empty()) written = ledger_.write_target(options_.target);
-    if (written) {
+    if (written && !request.local) {
       written = ledger_.write_audit({"break-glass", StepId{},
                                      "round " + request.round.value + ", above token " +
                                          std::to_string(fence.claim.token.value) +

@@ -1,8 +1,10 @@
 // failure.cpp - turns an error of the database into the result of a step, with advice.
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "applier/guarded_target.h"
+#include "db/quote.h"
 #include "history/foreign.h"
 
 namespace syzygy::migration {
@@ -56,6 +58,22 @@ std::string how_to_make_history_table(const SqlError& error) {
     advice.append(name).append(" ").append(rest).append(";");
   }
   return advice;
+}
+
+// Whether the statement failed because its object or column exists. REQUIRES: no transaction.
+bool creates_existing(Driver& db, const SqlError& error, const Action& action) {
+  // duplicate_column, duplicate_object, duplicate_function, duplicate_schema, duplicate_table
+  static constexpr std::array<std::string_view, 5> kDuplicates = {"42701", "42710", "42723", "42P06", "42P07"};
+  if (!error.state.empty()) return std::ranges::find(kDuplicates, error.state) != kDuplicates.end();
+  // SQLite has one code for all errors in a statement.
+  if (error.kind != SqlError::Kind::kRefused || action.if_exists) return false;
+  const std::string name = quoted_identifier(action.object.name);
+  if (action.kind == ActionKind::kAddColumn) {
+    return db.query("select " + name + "." + quoted_identifier(action.part) + " from " + name + " limit 0").has_value();
+  }
+  if (action.kind != ActionKind::kCreate) return false;
+  const auto objects = db.existing_objects();
+  return objects && std::ranges::find(*objects, action.object.name, &ExistingObject::name) != objects->end();
 }
 
 }  // namespace
@@ -118,7 +136,16 @@ ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& 
                       " rejected this statement of step " + step.step.id.value + ": " +
                       one_shown_line(failed.statement);
     if (*refused.statement < step.analyses.size()) {
-      advice = db_->advice(error, step.analyses[*refused.statement], step.step.atomic);
+      const Analysis& analysis = step.analyses[*refused.statement];
+      const Action& action = analysis.actions.front();
+      advice = db_->advice(error, analysis, step.step.atomic);
+      if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kSchema &&
+          db_->table("").starts_with(quoted_identifier(action.object.name))) {
+        advice = "This schema holds Syzygy's history. Leave it out of the dump: pg_dump --exclude-schema=" +
+                 action.object.name;
+      } else if (step.step.direction == Direction::kUp && !failed.unfinished) {
+        failed.exists = creates_existing(*db_, error, action);
+      }
     }
     if (std::string how = how_to_make_history_table(error); !how.empty()) advice = std::move(how);
   } else {

@@ -62,6 +62,7 @@ class GuardedTarget final : public Target {
                       std::stop_token stop) override;
   Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) override;
   Result<bool> mark_ended(Token token, const IncarnationId& incarnation) override;
+  Result<void> refuse_coordinated() override;
   BreakGlassResult break_glass_begin(const BreakGlass& request, const OnProgress& progress,
                                      std::stop_token stop) override;
   Result<void> break_glass_end() override;
@@ -72,6 +73,7 @@ class GuardedTarget final : public Target {
   Result<std::vector<BegunStep>> settle_begun(const RunInfo& run, const std::vector<StepId>& steps,
                                               std::string_view reason) override;
   Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) override;
+  Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason) override;
   Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override;
   Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
                                                                             std::string_view pgoptions) override;
@@ -95,6 +97,8 @@ class GuardedTarget final : public Target {
   Sql<Snapshot> read_snapshot(const RoundId& round);  // REQUIRES: a transaction
   Sql<Snapshot> read_history(const RoundId& round);   // everything except `first_deployment`
   Sql<std::optional<FirstDeployment>> read_first_deployment(const Snapshot& seen);
+  // Writes the history of a step that this process did not run, and commits. REQUIRES: the fence row is locked.
+  Sql<Result<void>> record_by_hand(const RunInfo& run, const Step& step, bool last, const AuditEntry& entry);
   Sql<void> write_settled(const BegunStep& mark, std::string_view who, std::string_view reason, Token token);
   Sql<Result<Adoption>> adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
                                     std::string_view who);
@@ -118,7 +122,7 @@ class GuardedTarget final : public Target {
       std::variant<ClaimRow, Refusal, NotGiven, OtherName>;  // ClaimRow: committed; the claim before this one
   Sql<ClaimStep> try_claim(const ClaimRequest& request);
   void report_blocked(const std::optional<Blocker>& blocker, BlockedPolicy policy, const OnProgress& progress,
-                      std::string& last_reported);
+                      std::string& last_reported, bool local = false);
 
   // ---- types of the step code
   // The arguments of apply_step().

@@ -138,6 +138,18 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
   if (!snapshot.other_schema) return std::nullopt;
   const std::string recorded = legible(snapshot.other_schema->recorded);
   const std::string current = legible(snapshot.other_schema->current);
+  if (const std::string& ours = snapshot.other_schema->outlived_in; !ours.empty()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "SCHEMA_EMPTIED",
+                 "The history of application " + options.application + " in " + place +
+                     " lists applied migrations, but their tables in schema " + recorded +
+                     " are gone. Nothing was applied. If the tables have moved, put their schema first in search_path. "
+                     "If they were dropped by mistake, restore them. To start again from the first migration, delete "
+                     "the history, for every application in this database, with: DROP SCHEMA " +
+                     ours + " CASCADE;",
+                 {{"recorded", recorded}},
+                 std::nullopt};
+  }
   std::string message = "The history of application " + options.application + " in " + place + " describes schema " +
                         recorded + ", but " +
                         (current.empty() ? "no schema in this connection's search_path exists"

@@ -120,6 +120,7 @@ struct StepFailed {
   std::string sql_state;  // "" for SQLite
   bool nothing_left = true;
   bool unfinished = false;  // a statement committed an unknown part of its work; the step's mark remains
+  bool exists = false;      // the statement of an up step creates something that exists already
   std::string message;      // for display: what happened, where, what remains, and what to do
   std::string report;       // if `unfinished`: the message for the daemon, without options.command_flags
 };
@@ -164,6 +165,8 @@ struct BreakGlass {
   Duration unfenced_wait{70'000};  // otherwise: its lease + lock delay
   BlockedPolicy policy = BlockedPolicy::kWait;
   Duration wait_max{std::chrono::hours{24 * 365}};
+  // `migrate --local`: not audited, and refused as by refuse_coordinated(). `round` begins with kLocalRoundPrefix.
+  bool local = false;
 };
 
 inline constexpr std::uint64_t kBreakGlassLeap = std::uint64_t{1} << 20;
@@ -238,6 +241,8 @@ class Target : public StepTarget {
   // Records that the unfenced run under this claim has ended. False: another claim has replaced it.
   virtual Result<bool> mark_ended(Token token, const IncarnationId& incarnation) = 0;
 
+  // Error COORDINATED: a daemon coordinates an application in this database. Only reads.
+  virtual Result<void> refuse_coordinated() = 0;
   // Every other claim waits until the run ends. Apply its steps with apply_step() and the token from BreakGlassStarted.
   // A lost connection ends the run.
   virtual BreakGlassResult break_glass_begin(const BreakGlass& request, const OnProgress& progress,
@@ -266,6 +271,9 @@ class Target : public StepTarget {
   // as in ApplyOptions. If run.incarnation is set, the claim must be this run's. Errors: CLAIM_LOST, STEP_NOT_BEGUN,
   // STEP_RUNS.
   virtual Result<void> record_begun(const RunInfo& run, const Step& step, bool last, std::string_view reason) = 0;
+  // Records a pending up step as applied without running it, audited. Waits for a running step's transaction.
+  // REQUIRES: prepare(). Errors: STEP_APPLIED, STEP_RUNS.
+  virtual Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason) = 0;
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.
@@ -302,6 +310,7 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
                                        const CommandFlags& flags = {});
 
 // SCHEMA_DIFFERS, if the history describes another schema than the one that this connection would migrate.
+// SCHEMA_EMPTIED, if the schema has lost all its tables, as after DROP SCHEMA.
 std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
                                           const Snapshot& snapshot);
 

@@ -104,6 +104,8 @@ class Visibility {
   // search path selected it, or '' if the connection chose the path; `path`, an array of the schemas on it; and
   // `occupied`, whether `schema` has any table.
   [[nodiscard]] virtual std::string working_schema() const = 0;
+  // A condition: the schema that the SQL expression names has a table or view that belongs to no extension.
+  [[nodiscard]] virtual std::string has_tables(std::string_view schema) const = 0;
   virtual Sql<bool> has_schema(const std::string& name) = 0;
   // Creates the schemas that the project's settings name, in the caller's transaction.
   virtual Sql<void> make_project_schemas() = 0;

@@ -39,8 +39,9 @@ std::vector<std::string> layout_sql(const Driver& db, int version) {
 
 constexpr std::string_view kFirstDeployment = "first deployment";  // in audit.what: read again, so never changed
 // An audit row, because a role that does not own the tables cannot add a column. `detail` is the schema, and `reason`
-// the role whose default it was (Visibility::working_schema).
+// the role whose default it was (Visibility::working_schema). `step` is kHasTables if the schema had any.
 constexpr const char* kSchemaRow = "'schema'";
+constexpr const char* kHasTables = "'has tables'";
 
 constexpr const char* kIsApplied = "application = $1 and direction = 'up' and reverted_by is null";
 
@@ -182,8 +183,10 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
     queries.push_back({ledger_sql(db_, "outcome"), {application_, round.value}});
     if (const Visibility* visibility = db_.visibility()) {
       queries.push_back(
-          {"select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path), w.occupied from (" +
-               last_schema_sql() + ") a, (" + visibility->working_schema() + ") w",
+          {std::string("select a.detail, a.reason, w.schema, w.default_of, a.detail = any (w.path), w.occupied, ") +
+               "a.step = " + kHasTables + " and not " + visibility->has_tables("a.detail") + " and not " +
+               visibility->has_tables("w.schema") + " from (" + last_schema_sql() + ") a, (" +
+               visibility->working_schema() + ") w",
            {application_}});
     }
   }
@@ -209,7 +212,7 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
   contents.last_outcome = outcome_from(rows[6]);
   if (!round.empty()) contents.outcome = outcome_from(rows[7]);
   if (db_.visibility() != nullptr && !contents.applied.empty()) {
-    auto other = compare_schemas(rows[8]);
+    auto other = compare_schemas(rows[8], !contents.begun.empty());
     if (!other) return std::unexpected(other.error());
     contents.other_schema = std::move(*other);
   }
@@ -218,13 +221,19 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
 
 // A schema counts as moved, not as another one, if it was renamed or if the role's default search path was changed.
 // An empty schema that hides the recorded one is always another: it lacks what the history says is applied.
-Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
+Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows, bool step_begun) {
   if (rows.empty()) return std::nullopt;
   const Row& row = rows.front();
   const bool same_default = !row[1].empty() && row[1] == row[3];
   const bool on_path = truth(row[4]);
   const bool occupied = truth(row[5]);
   OtherSchema other{row[0], row[2], row[3].empty() && !on_path};
+  // An unfinished step may have dropped the last table itself.
+  if (truth(row[6]) && !step_begun) {
+    other.outlived_in = t("");
+    other.outlived_in.pop_back();  // the dot
+    return other;
+  }
   if (other.recorded == other.current || (same_default && (on_path || occupied))) return std::nullopt;
   if (!occupied) return other;
   const auto exists = db_.visibility()->has_schema(other.recorded);
@@ -233,7 +242,7 @@ Sql<std::optional<OtherSchema>> Ledger::compare_schemas(const Rows& rows) {
 }
 
 std::string Ledger::last_schema_sql() const {
-  return "select detail, reason from " + t("audit") + " where application = $1 and what = " + kSchemaRow +
+  return "select detail, reason, step from " + t("audit") + " where application = $1 and what = " + kSchemaRow +
          " order by seq desc limit 1";
 }
 
@@ -241,9 +250,11 @@ Sql<void> Ledger::write_schema(std::string_view who) {
   const Visibility* visibility = db_.visibility();
   if (visibility == nullptr) return {};
   return write("insert into " + t("audit") + " (application, what, step, detail, who, reason, token, at) select $1, " +
-                   kSchemaRow + ", '', w.schema, $2, w.default_of, 0, " + db_.now() + " from (" +
-                   visibility->working_schema() + ") w where w.schema <> '' and (w.schema, w.default_of) not in (" +
-                   last_schema_sql() + ")",
+                   kSchemaRow + ", w.step, w.schema, $2, w.default_of, 0, " + db_.now() +
+                   " from (select s.schema, s.default_of, case when " + visibility->has_tables("s.schema") + " then " +
+                   kHasTables + " else '' end as step from (" + visibility->working_schema() +
+                   ") s) w where w.schema <> '' and (w.schema, w.default_of, w.step) not in (" + last_schema_sql() +
+                   ")",
                {application_, std::string(who)});
 }
 
@@ -286,6 +297,16 @@ Sql<std::optional<std::string>> Ledger::id() {
   return rows->front()[0];
 }
 
+Sql<int> Ledger::begin_layout() {
+  const auto found = find_tables();
+  if (!found) return std::unexpected(found.error());
+  // A schema-only copy has the tables without their rows.
+  const int layout = !*found ? 0 : has_target_ ? 2 : 1;
+  auto done = *found ? write(ledger_sql(db_, "restore version"), {std::to_string(layout)}) : db_.create_schema();
+  if (!done) return std::unexpected(done.error());
+  return layout;
+}
+
 Sql<bool> Ledger::prepare(const Identity& here) {
   const std::string minted = random_hex(32) + (here.place.empty() ? "" : "@" + here.place);
   const auto attempt = [&]() -> Sql<bool> {
@@ -294,10 +315,8 @@ Sql<bool> Ledger::prepare(const Identity& here) {
     if (!mine) return std::unexpected(mine.error());
     if (!*mine) return false;
     auto found_version = version();
+    if (found_version && *found_version == 0) found_version = begin_layout();
     if (!found_version) return std::unexpected(found_version.error());
-    if (*found_version == 0) {
-      if (auto created = db_.create_schema(); !created) return std::unexpected(created.error());
-    }
     for (int next = *found_version + 1; next <= kLedgerVersion; ++next) {
       for (const std::string& statement : layout_sql(db_, next)) {
         if (auto done = write(statement); !done) return std::unexpected(done.error());
@@ -349,6 +368,18 @@ Sql<std::optional<Ledger::Fence>> Ledger::read_fence(const std::string& suffix) 
 Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
 
 Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_fence(db_.row_lock(nowait)); }
+
+Sql<std::optional<Coordinated>> Ledger::coordinated(const Identity& here) {
+  auto rows = db_.query(std::string("select application, ") + (has_target_ ? "target" : "''") + ", id, round from " +
+                            t("fence") + " order by application <> $1, application",
+                        {application_});
+  if (!rows) return std::unexpected(rows.error());
+  for (const Row& row : *rows) {
+    const bool claimed = !row[3].empty() && !row[3].starts_with(kLocalRoundPrefix);
+    if ((claimed || !row[1].empty()) && !is_copied(row[2], here)) return Coordinated{row[0], row[1]};
+  }
+  return std::nullopt;
+}
 
 Sql<std::vector<AppliedRow>> Ledger::applied() {
   auto rows = db_.query(ledger_sql(db_, "applied"), {application_});

@@ -31,7 +31,7 @@ class Ledger {
  public:
   Ledger(Driver& driver, std::string application) : db_(driver), application_(std::move(application)) {}
 
-  // 0: Syzygy's tables do not exist.
+  // 0: Syzygy's tables do not exist, or are empty.
   Sql<int> version();
   // Creates or upgrades the tables in its own transaction, and resets a fence row that was copied from another database
   // than `here`. False: another process is doing so; try again.
@@ -51,6 +51,9 @@ class Ledger {
   Sql<std::optional<Fence>> fence();
   // As fence(), locked until the end of the transaction.
   Sql<std::optional<Fence>> lock_fence(bool nowait);
+  // The first application, this one or another, that is bound to a target or was last claimed by a run that was not
+  // local. Rows that were copied from another database than `here` do not count.
+  Sql<std::optional<Coordinated>> coordinated(const Identity& here);
   Sql<std::vector<AppliedRow>> applied();
   Sql<bool> is_applied(const StepId& id);
   Sql<std::vector<BegunStep>> begun();
@@ -106,7 +109,7 @@ class Ledger {
   // The statement that starts or (with an empty name) stops keeping a table that was not adopted.
   [[nodiscard]] Query set_kept_table(const std::string& kept_table) const;
   Sql<void> write_content(const StepId& id, const std::string& content);
-  // Records the schema in which this session creates objects, if it has changed.
+  // Records the schema in which this session creates objects, and whether it has tables, if either has changed.
   Sql<void> write_schema(std::string_view who);
   Sql<void> write_audit(const AuditEntry& entry);
   // A first deployment that applies both stages has begun, and no round has succeeded since.
@@ -115,7 +118,9 @@ class Ledger {
 
  private:
   Sql<bool> find_tables();
-  Sql<std::optional<OtherSchema>> compare_schemas(const Rows& rows);
+  // For a database without a version: returns the layout from which to upgrade.
+  Sql<int> begin_layout();
+  Sql<std::optional<OtherSchema>> compare_schemas(const Rows& rows, bool step_begun);
   [[nodiscard]] std::string fence_sql() const;
   [[nodiscard]] std::string last_schema_sql() const;
   [[nodiscard]] std::string first_deployment_sql() const;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -95,6 +96,15 @@ struct RowKey {
   std::string loose;
 };
 
+// The rounds of `migrate --local` begin with this. It is stored, so never change it.
+inline constexpr std::string_view kLocalRoundPrefix = "local-";
+
+// An application whose migrations a daemon coordinates.
+struct Coordinated {
+  std::string application;
+  std::string target;  // empty if the client that claimed it recorded no name
+};
+
 // Another tool's history table in this database.
 struct ForeignHistory {
   std::string tool;                        // "golang-migrate", "goose", "dbmate", "Flyway", ...
@@ -112,11 +122,13 @@ struct ForeignHistory {
   std::vector<std::string> programs = {};  // those of `versions` that are code, which may be kept outside the directory
 };
 
-// The history describes another schema than the one in which this session would create objects.
+// The history does not describe the schema in which this session would create objects.
 struct OtherSchema {
   std::string recorded;
   std::string current;    // "" if no schema on the search path exists
   bool excluded = false;  // the connection chose a search path that does not contain `recorded`
+  // Set if `recorded` had tables after the last step, and neither schema has any now: the quoted schema of the history.
+  std::string outlived_in = {};
 };
 
 inline constexpr std::size_t kRecentMax = 256;

@@ -128,6 +128,10 @@ class Database:
     def has_ledger(self) -> bool:
         raise NotImplementedError
 
+    def has_target_column(self) -> bool:
+        """Whether the fence has the column that layout 2 added. REQUIRES: has_ledger()."""
+        raise NotImplementedError
+
     def create_schema(self) -> None:
         raise NotImplementedError
 
@@ -304,6 +308,10 @@ class Postgres(Database):
         self.schema = beside if store_was_first or stands_beside else SCHEMA
         return (self.schema, "meta") in there
 
+    def has_target_column(self) -> bool:
+        sql = "select 1 from pg_catalog.pg_attribute where attrelid = pg_catalog.to_regclass(%s) and attname = 'target'"
+        return bool(self.execute(sql, [f"{self.schema}.fence"]))
+
     def create_schema(self) -> None:
         # IF NOT EXISTS would ask for the right to create one even where the owner has made it for us.
         if not self.execute("select 1 from pg_catalog.pg_namespace where nspname = %s", [self.schema]):
@@ -466,6 +474,9 @@ class Sqlite(Database):
 
     def has_ledger(self) -> bool:
         return bool(self.execute("select 1 from sqlite_master where type = 'table' and name = %s", [f"{SCHEMA}_meta"]))
+
+    def has_target_column(self) -> bool:
+        return bool(self.execute("select 1 from pragma_table_info(%s) where name = 'target'", [f"{SCHEMA}_fence"]))
 
     def create_schema(self) -> None:
         pass

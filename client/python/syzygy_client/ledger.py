@@ -51,7 +51,10 @@ class Ledger:
         """Creates what is missing; a row that was copied along with its database begins anew. REQUIRES: a transaction, and
         lock_for_prepare()."""
         stands = self.version()
-        if stands == 0:
+        if stands == 0 and self._db.has_ledger():  # a schema-only copy has the tables without their rows
+            stands = 2 if self._db.has_target_column() else 1
+            self._query(_SQL["restore version"], [str(stands)])
+        elif stands == 0:
             self._db.create_schema()
         for version in range(stands + 1, LAYOUT + 1):
             for statement in _SQL[f"layout {version}"].split(";"):

@@ -97,6 +97,9 @@ select version from {schema}meta
 --- write version
 update {schema}meta set version = $1
 
+--- restore version
+insert into {schema}meta (version) values ($1)
+
 --- id
 select id from {schema}fence where application = $1
 

@@ -21,6 +21,16 @@ std::string PostgresVisibility::working_schema() const {
       chosen ? "''" : "current_user");
 }
 
+std::string PostgresVisibility::has_tables(std::string_view schema) const {
+  // Each step asks while it holds its locks. pg_depend has an index by schema, and pg_class has none.
+  return fmt::format(
+      "exists (select from pg_catalog.pg_depend d where d.refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass "
+      "and d.refobjid = (select oid from pg_catalog.pg_namespace where nspname = {}) "
+      "and d.classid = 'pg_catalog.pg_class'::pg_catalog.regclass and not exists (select from pg_catalog.pg_depend e "
+      "where e.classid = d.classid and e.objid = d.objid and e.deptype = 'e' offset 0))",
+      schema);
+}
+
 Sql<bool> PostgresVisibility::has_schema(const std::string& name) {
   auto rows = db_.query(std::string("select ") + kSchemaExists, {name});
   if (!rows) return std::unexpected(rows.error());

@@ -11,7 +11,7 @@ namespace syzygy {
 // uses CommandFlags{}, because other parties read it.
 struct CommandFlags {
   std::string target = {};     // --target
-  std::string round = {};      // --party, --quorum, --expect, --release
+  std::string round = {};      // --party, --quorum, --expect, --release; or --local
   std::string database = {};   // --database, --password-command, --application
   std::string directory = {};  // --dir, --format
   std::string daemon = {};     // --daemon, and the flags for TLS and tokens
@@ -32,10 +32,13 @@ inline constexpr Command kGuardInstall{"guard install", kDatabase};
 inline constexpr Command kHistory{"history", kDatabase};
 inline constexpr Command kHistoryAccept{"history accept", kTarget | kDatabase | kDirectory | kReason};
 inline constexpr Command kHistoryAdopt{"history adopt", kTarget | kDatabase | kDirectory};
+inline constexpr Command kHistoryMarkApplied{"history mark-applied", kTarget | kDatabase | kDirectory | kReason};
 inline constexpr Command kHistoryOfRounds{"history", kTarget | kDaemon};
 inline constexpr Command kHistoryRepair{"history repair", kDatabase | kReason};
+inline constexpr Command kList{"list", kDatabase | kDirectory};
 inline constexpr Command kMigrate{"migrate", kTarget | kRound | kDatabase | kDirectory | kDaemon};
 inline constexpr Command kPresence{"presence", kTarget | kDaemon};
+inline constexpr Command kRedo{"redo", kDatabase | kDirectory};
 inline constexpr Command kResolve{"resolve", kTarget | kDatabase | kDaemon | kReason};
 inline constexpr Command kStatus{"status", kTarget | kDaemon};
 inline constexpr Command kTargetList{"target list", kDaemon};
