@@ -2,13 +2,15 @@
 # Parsing of flags, syzygy.toml and the lint baseline. Does not depend on gRPC or a database.
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
+  config/flags_of_local.cpp
   lint/baseline.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address CLI11::CLI11 tomlplusplus::tomlplusplus)
 
 syzygy_library(syzygy_cli
-  commands/audit.cpp commands/awaited.cpp commands/break_glass.cpp commands/check.cpp commands/commands.cpp commands/doctor.cpp commands/exec.cpp
+  commands/audit.cpp commands/awaited.cpp commands/check.cpp commands/commands.cpp commands/doctor.cpp commands/exec.cpp
   commands/guard.cpp commands/history.cpp commands/migrate.cpp commands/operator.cpp commands/plan.cpp commands/presence.cpp commands/sidecar.cpp
   commands/sidecar_machine.cpp commands/split.cpp commands/status.cpp commands/target_command.cpp commands/vote.cpp commands/wait.cpp
+  commands/init.cpp commands/list.cpp commands/mark_applied.cpp commands/new.cpp commands/redo.cpp output/result.cpp run/direct.cpp
   lint/catalogue.cpp lint/directory.cpp lint/explain.cpp lint/git.cpp lint/lint.cpp lint/output.cpp
   output/exit_codes.cpp output/json.cpp output/line_diff.cpp output/messages.cpp output/progress.cpp output/progress_reporter.cpp
   output/daemon_text.cpp output/suggested_command.cpp

@@ -14,6 +14,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/command_line.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
 
@@ -47,8 +48,8 @@ int columns() {
 bool only_shows(const syzygy::cli::Invocation& invocation) {
   using namespace syzygy::cli;
   const Settings& s = invocation.settings;
-  static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint",      "explain",
-                                             "split",  "plan",  "check",  "can-deploy"};
+  static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint",       "explain",
+                                             "split",  "plan",  "check",  "can-deploy", "list"};
   if (const auto* args = std::get_if<MigrateArgs>(&invocation.arguments)) return args->plan_only;
   if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
   if (s.command == "history") return s.subcommand.empty();
@@ -59,8 +60,8 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
 
 // These commands start by reading files and planning. Both can be slow, and neither checks the StopSource.
 bool begins_with_reading(const std::string& command) {
-  static const std::set<std::string> kThese{"plan",  "lint",    "check", "explain",
-                                            "split", "migrate", "wait",  "can-deploy"};
+  static const std::set<std::string> kThese{"plan",    "lint", "check",      "explain", "split",
+                                            "migrate", "wait", "can-deploy", "list",    "redo"};
   return kThese.contains(command);
 }
 
@@ -81,15 +82,18 @@ int not_shown(int code, bool only_shows) {
 int run(int argc, char** argv) {
   using namespace syzygy::cli;
   bool shows = true;
+  bool json = false;
   try {
     auto parsed = parse_command_line(argc, argv,
                                      [](const std::string& name) -> const char* { return std::getenv(name.c_str()); });
     if (const Ends* ends = std::get_if<Ends>(&parsed)) {
       std::fputs(ends->text.c_str(), ends->code == 0 ? stdout : stderr);
+      if (ends->json) print_error_json(ends->code, plain_error(ends->text));
       return shown() ? ends->code : not_shown(ends->code, shows);
     }
     const auto& invocation = std::get<Invocation>(parsed);
     shows = only_shows(invocation);
+    json = invocation.settings.output == "json";
     static syzygy::StopSource stop;
     stop_source = &stop;
     end_on_signal(begins_with_reading(invocation.settings.command));
@@ -103,6 +107,7 @@ int run(int argc, char** argv) {
     if (std::ferror(stdout) != 0) return not_shown(kExitOk, shows);  // fmt::print() throws on a write error
     std::fprintf(stderr, "syzygy: internal error (%s); the command was stopped. Please report this message as a bug.\n",
                  error.what());
+    if (json) print_error_json(kExitIndeterminate, plain_error(std::string("internal error: ") + error.what()));
     return kExitIndeterminate;
   }
 }

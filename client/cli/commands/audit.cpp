@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <boost/json.hpp>
 #include <cstdio>
 #include <map>
 
@@ -13,6 +14,7 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/result.h"
 
 namespace syzygy::cli {
 namespace {
@@ -51,9 +53,20 @@ std::string audit_entry_end(const v1::Deed& entry, const v1::Deed* answer) {
   return answer->revision() == 0 ? "; done" : fmt::format("; done, revision {}", answer->revision());
 }
 
-int broken(const std::string& where) {
-  fmt::print("The audit log is broken: {}.\n", where);
-  return kExitFindings;
+// `wrong` says where the chain is broken; empty if it is intact.
+int show_verification(const Settings& settings, const access::ChainCheck& chain, const std::string& wrong) {
+  std::string text = "The audit log is broken: " + wrong + ".";
+  boost::json::object json{{"intact", wrong.empty()}, {"problem", wrong}};
+  if (wrong.empty()) {
+    text = chain.count() == 0 ? "The audit log is empty: no operator actions have been recorded."
+                              : fmt::format("The audit log is intact: {} entries; the last is {}, with hash {}.",
+                                            chain.count(), chain.last(), chain.hash());
+    json["entries"] = chain.count();
+    json["last"] = chain.last();
+    json["hash"] = chain.hash();
+  }
+  print_result(settings, json, text);
+  return wrong.empty() ? kExitOk : kExitFindings;
 }
 
 }  // namespace
@@ -81,16 +94,7 @@ int run_command(const Context& context, const AuditArgs& args) {
     if (wrong.empty()) wrong = chain.end(page->last(), page->hash());
     break;
   }
-  if (args.verify) {
-    if (!wrong.empty()) return broken(wrong);
-    if (chain.count() == 0) {
-      fmt::print("The audit log is empty: no operator actions have been recorded.\n");
-    } else {
-      fmt::print("The audit log is intact: {} entries; the last is {}, with hash {}.\n", chain.count(), chain.last(),
-                 chain.hash());
-    }
-    return kExitOk;
-  }
+  if (args.verify) return show_verification(s, chain, wrong);
   std::map<std::uint64_t, const v1::Deed*> answers;
   for (const v1::Deed& entry : entries) {
     if (entry.answers() != 0) answers[entry.answers()] = &entry;

@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/client_options.h"
 #include "client/cli/run/process_exit.h"
@@ -53,14 +54,21 @@ Error explain_old_daemon(Error error, const std::string& feature) {
 }
 
 int fail(const Context& context, const Error& error) {
-  return fail(context, exit_code(error), error_text(context.settings, error));
+  Error completed = error;
+  completed.message = error_text(context.settings, error);
+  return fail(context, exit_code(error), completed);
 }
 
-int fail_locally(const Context& context, const Error& error) { return fail(context, exit_code(error), error.message); }
+int fail_locally(const Context& context, const Error& error) { return fail(context, exit_code(error), error); }
+
+int fail(const Context& context, int code, const Error& error) {
+  context.reporter.say(error.message);
+  if (context.settings.output == "json") print_error_json(code, error);
+  return code;
+}
 
 int fail(const Context& context, int code, const std::string& message) {
-  context.reporter.say(message);
-  return code;
+  return fail(context, code, plain_error(message));
 }
 
 int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example) {
@@ -74,6 +82,18 @@ int require(const Context& context, const std::string& value, const std::string&
   return fail(context, kExitUsage,
               flag + " is required: pass " + flag + " " + example + ", set " + variable + ", or write " + key +
                   " = \"" + example + "\" in syzygy.toml");
+}
+
+int require_directory(const Context& context) {
+  if (!context.settings.dir.empty()) return 0;
+  return fail(context, kExitUsage, "--dir is required: pass --dir migrations, or run syzygy init to write syzygy.toml");
+}
+
+int require_project(const Context& context) {
+  if (!context.settings.database.empty()) return require_directory(context);
+  return fail(context, kExitUsage,
+              "--database is required: set DATABASE_URL, or pass --database postgresql://user@localhost/db or "
+              "--database sqlite:app.db");
 }
 
 std::string actor_of(const Settings& settings) {

@@ -36,6 +36,10 @@ int run_command(const Context& context, const GuardArgs& args);
 int run_command(const Context& context, const SeverArgs& args);
 int run_command(const Context& context, const LeaveArgs& args);
 int run_command(const Context& context, const ResolveArgs& args);
+int run_command(const Context& context, const InitArgs& args);
+int run_command(const Context& context, const NewArgs& args);
+int run_command(const Context& context, const ListArgs& args);
+int run_command(const Context& context, const RedoArgs& args);
 int run_command(const Context& context, const LintArgs& args);
 int run_command(const Context& context, const SplitArgs& args);
 int run_command(const Context& context, const PlanArgs& args);
@@ -44,7 +48,7 @@ int run_command(const Context& context, const ExplainArgs& args);
 int run_command(const Context& context, const DoctorArgs& args);
 int run_command(const Context& context, const AuditArgs& args);
 
-int run_break_glass(const Context& context, const MigrateArgs& args);  // migrate --break-glass
+int run_mark_applied(const Context& context, const HistoryArgs& args);  // history mark-applied
 
 // Opens a client for the daemon. On failure, prints the error, sets `code` and returns nullptr.
 std::shared_ptr<Client> open_client(const Context& context, int& code);
@@ -57,13 +61,18 @@ Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Cli
 Error explain_old_daemon(Error error, const std::string& feature);
 
 // Each prints an error and returns the exit code. The first is for a failed call to the daemon, and completes the
-// commands in the daemon's text. The others print the message unchanged.
+// commands in the daemon's text. The others print the message unchanged. With --output json they also print the error
+// on standard output (output/result.h), so a command calls at most one of them.
 int fail(const Context& context, const Error& error);
 int fail_locally(const Context& context, const Error& error);
+int fail(const Context& context, int code, const Error& error);
 int fail(const Context& context, int code, const std::string& message);
 
 // Returns 0 if `value` is set. Otherwise prints the ways to set it and returns kExitUsage.
 int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
+// The same for --dir and --database, in a command that reads DATABASE_URL.
+int require_project(const Context& context);
+int require_directory(const Context& context);
 
 // The name recorded for an action: --actor, else user@host.
 std::string actor_of(const Settings& settings);

@@ -7,6 +7,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/result.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
@@ -49,7 +50,8 @@ int install(const Context& context, const GuardArgs& args, migration::Target& ta
   const auto script = target.ddl_guard_script(guard);
   if (!script) return fail(context, kExitDatabase, script.error().message);
   if (args.print_only) {
-    fmt::print("begin;\n{}commit;\n", *script);
+    const std::string sql = "begin;\n" + *script + "commit;";
+    print_result(s, {{"sql", sql}}, sql);
     return kExitOk;
   }
   if (auto prepared = target.prepare(); !prepared) return fail(context, kExitDatabase, prepared.error().message);
@@ -62,7 +64,8 @@ int install(const Context& context, const GuardArgs& args, migration::Target& ta
 int remove(const Context& context, migration::Target& target) {
   const auto removed = target.remove_ddl_guard(actor_of(context.settings), context.settings.reason);
   if (!removed) return fail(context, kExitDatabase, removed.error().message);
-  fmt::print("{}: {}\n", target.describe(), *removed ? "removed the DDL guard" : "no DDL guard to remove");
+  print_result(context.settings, {{"removed", *removed}},
+               target.describe() + (*removed ? ": removed the DDL guard" : ": no DDL guard to remove"));
   return kExitOk;
 }
 

@@ -11,6 +11,7 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/result.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
@@ -22,13 +23,13 @@ std::string instant_text(Instant at) {
 
 int of_database(const Context& context) {
   auto target = migration::open_target(context.settings.database, target_options(context));
-  if (!target) return fail(context, kExitDatabase, target.error().message);
+  if (!target) return fail(context, kExitDatabase, target.error());
   auto history = (*target)->history();
-  if (!history) return fail(context, kExitDatabase, history.error().message);
+  if (!history) return fail(context, kExitDatabase, history.error());
   auto audit = (*target)->audit();
-  if (!audit) return fail(context, kExitDatabase, audit.error().message);
+  if (!audit) return fail(context, kExitDatabase, audit.error());
   const auto snapshot = (*target)->snapshot();
-  if (!snapshot) return fail(context, kExitDatabase, snapshot.error().message);
+  if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
   const std::string stays = migration::kept_table_stays(*snapshot);
   if (context.settings.output == "json") {
     boost::json::array steps, acts;
@@ -116,31 +117,44 @@ Result<bool> record_interrupted(const Settings& settings, Migrations& migrations
   return true;
 }
 
+void show_adoption(const Settings& settings, const migration::Adoption& adoption) {
+  const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
+  std::string what = adoption.adopted.empty() && !adoption.reverted.empty() ? "" : count(adoption.adopted.size());
+  if (!adoption.reverted.empty()) {
+    what += (what.empty() ? "" : " and ") + std::string("the revert of ") + count(adoption.reverted.size());
+  }
+  const auto ids = [](const std::vector<StepId>& steps) {
+    boost::json::array all;
+    for (const StepId& id : steps) all.emplace_back(id.value);
+    return all;
+  };
+  print_result(settings,
+               {{"adopted", ids(adoption.adopted)},
+                {"reverted", ids(adoption.reverted)},
+                {"from", adoption.from},
+                {"kept", adoption.kept}},
+               fmt::format("adopted {} from {}{}", what, adoption.from,
+                           adoption.kept ? "; Syzygy will keep that table up to date" : ""));
+}
+
 int adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
-  if (auto prepared = opened->target().prepare(); !prepared)
-    return fail(context, kExitDatabase, prepared.error().message);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
   std::optional<StepId> at;
   if (!args.at.empty()) at = StepId{args.at};
   const auto recorded = at ? record_interrupted(s, *opened, *at) : false;
-  if (!recorded) return fail(context, plan_exit_code(recorded.error()), recorded.error().message);
+  if (!recorded) return fail(context, plan_exit_code(recorded.error()), recorded.error());
   if (*recorded) {
-    fmt::print("adopted 1 migration from --at {}\n", args.at);
+    show_adoption(s, {{*at}, {}, "--at " + args.at, false});
     return kExitOk;
   }
   const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
-  if (!adopted) return fail(context, plan_exit_code(adopted.error()), adopted.error().message);
-  const auto count = [](std::size_t n) { return fmt::format("{} migration{}", n, n == 1 ? "" : "s"); };
-  std::string what = adopted->adopted.empty() && !adopted->reverted.empty() ? "" : count(adopted->adopted.size());
-  if (!adopted->reverted.empty()) {
-    what += (what.empty() ? "" : " and ") + std::string("the revert of ") + count(adopted->reverted.size());
-  }
-  fmt::print("adopted {} from {}{}\n", what, adopted->from,
-             adopted->kept ? "; Syzygy will keep that table up to date" : "");
+  if (!adopted) return fail(context, plan_exit_code(adopted.error()), adopted.error());
+  show_adoption(s, *adopted);
   return kExitOk;
 }
 
@@ -150,16 +164,16 @@ int accept(const Context& context, const HistoryArgs& args) {
   if (const int code = require(context, s.dir, "--dir", "migrations")) return code;
   if (const int code = require(context, s.reason, "--reason", "only a comment changed")) return code;
   auto opened = Migrations::open(context);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   for (const Migration& migration : opened->directory()) {
     if (!same_id(migration.id, StepId{args.step})) continue;
     if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
-    if (auto prepared = opened->target().prepare(); !prepared)
-      return fail(context, kExitDatabase, prepared.error().message);
+    if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
     const auto before = opened->target().accept(migration.id, migration.up.content, actor_of(s), s.reason);
-    if (!before) return fail(context, plan_exit_code(before.error()), before.error().message);
-    fmt::print("accepted {}: {} instead of {}\n", migration.id.value, migration.up.content.substr(0, 12),
-               before->substr(0, 12));
+    if (!before) return fail(context, plan_exit_code(before.error()), before.error());
+    print_result(s, {{"id", migration.id.value}, {"content", migration.up.content}, {"previous_content", *before}},
+                 fmt::format("accepted {}: {} instead of {}", migration.id.value, migration.up.content.substr(0, 12),
+                             before->substr(0, 12)));
     return kExitOk;
   }
   return fail(context, kExitPlan,
@@ -171,11 +185,12 @@ int repair(const Context& context, const HistoryArgs& args) {
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
   if (const int code = require(context, s.reason, "--reason", "dropped the INVALID index")) return code;
   auto target = migration::open_target(s.database, target_options(context));
-  if (!target) return fail(context, kExitDatabase, target.error().message);
+  if (!target) return fail(context, kExitDatabase, target.error());
   const auto mark = (*target)->repair(StepId{args.step}, actor_of(s), s.reason);
-  if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error().message);
-  fmt::print("repaired {}, which was interrupted in round {}; it can now run again\n", mark->id.value,
-             mark->round.value);
+  if (!mark) return fail(context, plan_exit_code(mark.error()), mark.error());
+  print_result(s, {{"id", mark->id.value}, {"round", mark->round.value}},
+               fmt::format("repaired {}, which was interrupted in round {}; it can now run again", mark->id.value,
+                           mark->round.value));
   return kExitOk;
 }
 
@@ -184,6 +199,7 @@ int repair(const Context& context, const HistoryArgs& args) {
 int run_command(const Context& context, const HistoryArgs& args) {
   if (context.settings.subcommand == "adopt") return adopt(context, args);
   if (context.settings.subcommand == "accept") return accept(context, args);
+  if (context.settings.subcommand == "mark-applied") return run_mark_applied(context, args);
   if (context.settings.subcommand == "repair") return repair(context, args);
   if (!context.settings.database.empty()) return of_database(context);
   if (context.settings.target.empty()) {

@@ -13,6 +13,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/cancellation.h"
 #include "client/cli/run/convert.h"
+#include "client/cli/run/direct.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
@@ -314,7 +315,7 @@ class NativeRunner : public Runner {
   RunEnd end_of(const migration::StepFailed& failure, const Stopping& at) {
     ended_by_itself(at.info);
     RunReported report = failed(at, migrations_.in_tool_syntax(failure.unfinished ? failure.report : failure.message));
-    report.local_message = migrations_.in_tool_syntax(failure.message);
+    report.local_message = migrations_.failure_text(at.plan.steps[at.index].id, failure);
     if (failure.unfinished) {
       report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
       report.exit_code = kExitIndeterminate;
@@ -443,31 +444,41 @@ void suggest_waiting_round(const Context& context, Client& client, NativeRunner&
   if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
 }
 
-}  // namespace
-
-int run_command(const Context& context, const MigrateArgs& args) {
+int require_settings(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
+  if (s.local) return require_project(context);
+  if (s.target.empty() && s.party.empty() && !args.plan_only && !args.break_glass) {
+    return fail(context, kExitUsage,
+                "--target is required: pass --target orders-prod, set SYZYGY_TARGET, or write target = \"orders-prod\" "
+                "in syzygy.toml. For a development database, pass --local instead");
+  }
   for (const auto& [value, flag, example] : {std::tuple(s.target, "--target", "orders-prod"),
                                              std::tuple(s.database, "--database", "postgresql://orders@db/orders"),
                                              std::tuple(s.dir, "--dir", "migrations")}) {
     if (const int code = require(context, value, flag, example)) return code;
   }
+  if (args.break_glass) return require(context, s.reason, "--reason", "the daemon's host is down, INC-1234");
+  return args.plan_only ? 0 : require(context, s.party, "--party", "eu-west");
+}
+
+}  // namespace
+
+int run_command(const Context& context, const MigrateArgs& args) {
+  const Settings& s = context.settings;
   if (s.pre_deploy && s.post_deploy) {
     return fail(context, kExitUsage,
                 "--pre-deploy and --post-deploy are mutually exclusive; omit both to apply all pending migrations");
   }
-  if (!args.plan_only && !args.break_glass) {
-    if (const int code = require(context, s.party, "--party", "eu-west")) return code;
-  }
+  if (const int code = require_settings(context, args)) return code;
   auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kPatiently);
-  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error().message);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   if (!args.plan_only) end_on_signal(false);
-  if (args.break_glass) return run_break_glass(context, args);
   if (args.plan_only) {
     auto current = opened->look();
-    if (!current) return fail(context, plan_exit_code(current.error()), current.error().message);
+    if (!current) return fail(context, plan_exit_code(current.error()), current.error());
     return show_plan(context, opened->describe(), current->plan);
   }
+  if (args.break_glass || s.local) return run_direct(context, *opened, args);
   // The client connects in the background while the database is read.
   int code = 0;
   const auto client = open_client(context, code);

@@ -44,14 +44,7 @@ json::object as_json(const HeldBack& back) {
           {"why", back.why}};
 }
 
-int refuse(const Context& context, const Error& error) {
-  if (context.settings.output == "json") {
-    json::object about{{"reason", error.reason}, {"message", error.message}};
-    for (const auto& [key, value] : error.metadata) about[key] = value;
-    fmt::print("{}\n", json::serialize(json::object{{"error", about}}));
-  }
-  return fail(context, plan_exit_code(error), error.message);
-}
+int refuse(const Context& context, const Error& error) { return fail(context, plan_exit_code(error), error); }
 
 // Treats the migrations in the git revision as applied.
 Result<std::vector<AppliedStep>> applied_on(const Settings& settings, const PlanArgs& args,

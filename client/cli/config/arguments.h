@@ -21,6 +21,9 @@ struct MigrateArgs {
   bool break_glass = false;
   bool attest_stopped = false;
   bool ignore_gate = false;
+  // What the command line has, as opposed to the environment and syzygy.toml.
+  bool local_given = false;
+  bool coordination_given = false;
 };
 
 struct ExecArgs {
@@ -93,8 +96,9 @@ struct TargetArgs {
 };
 
 struct HistoryArgs {
-  std::string step;  // of accept and repair
-  std::string at;    // of adopt
+  std::string step;      // of accept, mark-applied and repair
+  std::string at;        // of adopt
+  std::string required;  // of mark-applied
 };
 
 struct GuardArgs {
@@ -125,6 +129,16 @@ struct AuditArgs {
   bool verify = false;
   std::int64_t since_seconds = 0;  // since 1970
 };
+
+struct InitArgs {};
+
+struct NewArgs {
+  std::string name;
+};
+
+struct ListArgs {};
+
+struct RedoArgs {};
 
 struct LintArgs {
   std::vector<std::string> paths;  // a directory, or files of one
@@ -168,8 +182,9 @@ struct CheckArgs {
 };
 
 // The alternative identifies the command.
-using Arguments = std::variant<MigrateArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs, SidecarArgs, StatusArgs,
-                               TargetArgs, HistoryArgs, GuardArgs, SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs,
-                               AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
+using Arguments =
+    std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
+                 SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, SeverArgs, LeaveArgs, ResolveArgs,
+                 DoctorArgs, AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
 
 }  // namespace syzygy::cli

@@ -47,6 +47,8 @@ void add_examples(CLI::App& app) {
       {"history adopt", "--target orders --database postgresql://orders@db/orders --dir migrations"},
       {"history accept",
        R"(0003 --target orders --database postgresql://orders@db/orders --dir migrations --reason "comment fixed")"},
+      {"history mark-applied",
+       R"(0003 --database postgresql://orders@db/orders --dir migrations --reason "created by hand")"},
       {"history repair", R"(0003 --database postgresql://orders@db/orders --reason "safe to repeat")"},
       {"guard", "--database postgresql://orders@db/orders"},
       {"guard install", R"(--database postgresql://postgres@db/orders --reason "fence exec runs")"},
@@ -118,8 +120,7 @@ std::string not_text(const Settings& s, const Arguments& arguments) {
 }
 
 std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
-                                     const std::function<const char*(const std::string&)>& environment) {
-  Settings s;
+                                     const std::function<const char*(const std::string&)>& environment, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across clusters", "syzygy"};
   app.footer(std::string(kIntroduction) + kExitCodesHelp);
   app.set_version_flag("--version", "syzygy " + std::string(kVersion));
@@ -133,6 +134,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   group_new_commands(app, "Deployment commands");
   declare_operators(app, commands, s);
   group_new_commands(app, "Operator commands");
+  declare_local(app, commands, s);
   declare_files(app, commands, s);
   group_new_commands(app, "Development commands");
   add_examples(app);
@@ -190,19 +192,34 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   }
   if (!s.ca_file.empty()) s.tls = true;
   Arguments& arguments = commands.arguments.at(s.command);
+  if (const std::string wrong = resolve_local(s, arguments, environment); !wrong.empty())
+    return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
   if (const std::string wrong = not_text(s, arguments); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
   return Invocation{std::move(s), std::move(arguments)};
+}
+
+// For a command line that could not be parsed to its end.
+bool asks_for_json(int argc, const char* const* argv, const char* variable) {
+  std::string_view output = variable == nullptr ? "" : variable;
+  for (int i = 1; i < argc && std::string_view(argv[i]) != "--"; ++i) {
+    const std::string_view word = argv[i];
+    if (word == "--output" && i + 1 < argc) output = argv[i + 1];
+    if (word.starts_with("--output=")) output = word.substr(word.find('=') + 1);
+  }
+  return output == "json";
 }
 
 }  // namespace
 
 std::variant<Invocation, Ends> parse_command_line(int argc, const char* const* argv,
                                                   const std::function<const char*(const std::string&)>& environment) {
-  auto parsed = parse(argc, argv, environment);
+  Settings settings;
+  auto parsed = parse(argc, argv, environment, settings);
   // An error echoes the arguments, which may include a misplaced URL with a password.
   if (Ends* ends = std::get_if<Ends>(&parsed); ends != nullptr && ends->code != 0) {
     ends->text = address::without_passwords(ends->text, {argv, argv + argc});
+    ends->json = settings.output == "json" || asks_for_json(argc, argv, environment("SYZYGY_OUTPUT"));
   }
   return parsed;
 }

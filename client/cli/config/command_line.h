@@ -20,6 +20,7 @@ struct Invocation {
 struct Ends {
   int code = 0;
   std::string text;
+  bool json = false;  // a usage error with --output json
 };
 
 // `environment` returns a variable's value, or nullptr. An error names the offending flag, variable or key.

@@ -1,6 +1,6 @@
 // flags.h - declares the commands' flags. Each flag also has an environment variable and a key in syzygy.toml.
 //
-// Commands are declared in three groups: declare_runs(), declare_operators() and declare_files(). The add_...()
+// Commands are declared in groups, by the declare_...() functions. The add_...()
 // functions declare flags that several commands share.
 #pragma once
 
@@ -102,6 +102,12 @@ inline constexpr const char* kExitCodesHelp =
 void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...
 void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // status, target, history, ...
 void declare_files(CLI::App& app, Commands& commands, Settings& s);      // lint, explain, plan, split, check
+void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init, new, list, redo
+
+// Completes the settings of a command that can run without a daemon, after fill(). Returns an error, or an empty
+// string.
+std::string resolve_local(Settings& s, const Arguments& arguments,
+                          const std::function<const char*(const std::string&)>& environment);
 
 void add_daemon(Flags& flags, Settings& s);
 void add_output(Flags& flags, Settings& s);

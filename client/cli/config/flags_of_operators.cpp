@@ -93,12 +93,27 @@ void declare_history(CLI::App& app, Commands& commands, Settings& s) {
   add_directory(*accept_flags, s);
   add_actor(*accept_flags, s);
   add_output(*accept_flags, s);
+  auto [mark, mark_flags] =
+      add_command(commands, *history, "mark-applied",
+                  "Record a migration whose changes the database already has, without running it");
+  mark->add_option("migration", args.step, "The migration, e.g. 0003")->required();
+  mark->add_option("--requires", args.required,
+                   "Refuse unless this migration is applied, such as the last one that a squash replaces")
+      ->type_name("TEXT");
+  mark_flags->yes("--allow-out-of-order", s.allow_out_of_order, "Also if an earlier migration is pending");
+  add_target(*mark_flags, s);
+  add_database(*mark_flags, s);
+  add_directory(*mark_flags, s);
+  add_stages(*mark_flags, s);
+  add_actor(*mark_flags, s);
+  add_output(*mark_flags, s);
   auto [repair, repair_flags] =
       add_command(commands, *history, "repair",
                   "Allow an interrupted non-transactional migration to run again (with a daemon, use syzygy resolve)");
   repair->add_option("migration", args.step, "The migration, e.g. 0003")->required();
   add_database(*repair_flags, s);
   add_actor(*repair_flags, s);
+  add_output(*repair_flags, s);
 }
 
 void declare_guard(CLI::App& app, Commands& commands, Settings& s) {

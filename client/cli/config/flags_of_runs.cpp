@@ -8,6 +8,9 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<MigrateArgs>("migrate");
   auto [sub, flags] =
       add_command(commands, app, "migrate", "Wait for the other clusters, then apply pending migrations once");
+  flags->yes("--local", s.local,
+             "Migrate a development database without a daemon or release gate; --database defaults to DATABASE_URL. "
+             "Refused if a daemon coordinates the database");
   add_round(*flags, s);
   add_database(*flags, s);
   add_replicas(*flags, s);
@@ -40,7 +43,13 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
              "With --break-glass: confirm that the previous unfenced run has stopped");
   flags->yes("--ignore-gate", args.ignore_gate, "With --break-glass: also apply post-deploy migrations");
   add_actor(*flags, s);
+  // Runs before unset flags are filled from the environment and syzygy.toml.
+  sub->callback([&args, &s] {
+    args.local_given = s.local;
+    args.coordination_given = !s.target.empty() || !s.party.empty() || s.quorum || !s.expect.empty() || s.vote;
+  });
   sub->footer(std::string(R"(Examples:
+  syzygy migrate --local                                                # a development database, from DATABASE_URL
   syzygy migrate --target orders --party eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
   syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this cluster's rollout
 

@@ -46,9 +46,11 @@ struct Settings {
   Duration vote_for{std::chrono::hours{24 * 7}};
   Duration hold{0};
   bool unattended = false;
+  bool local = false;  // a development database, without a daemon; `target` and `party` are then empty
 
   // The database.
   std::string database;
+  bool database_from_url = false;  // it is the value of DATABASE_URL
   std::string password_command;
   std::vector<std::string> replicas;  // URLs
   std::string application = "default";

@@ -17,6 +17,7 @@
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/output.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
@@ -262,9 +263,10 @@ int run_command(const Context& context, const LintArgs& args) {
       return refuse(context, "cannot write baseline " + args.write_baseline +
                                  "; check that its directory exists and is writable");
     }
-    context.reporter.say("wrote " + std::to_string(view.counts.errors + view.counts.warnings + view.counts.known) +
-                         " findings to " + args.write_baseline + "; pass --baseline " + args.write_baseline +
-                         " from now on");
+    const auto recorded = view.counts.errors + view.counts.warnings + view.counts.known;
+    if (settings.output == "json") print_result(settings, {{"baseline_findings", recorded}}, "");
+    context.reporter.say("wrote " + std::to_string(recorded) + " findings to " + args.write_baseline +
+                         "; pass --baseline " + args.write_baseline + " from now on");
     return kExitOk;
   }
   if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, directory);

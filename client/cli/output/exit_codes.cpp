@@ -35,7 +35,7 @@ int exit_code(const Error& error) {
 }
 
 int plan_exit_code(const Error& error) {
-  if (error.reason == "TARGET_NAME_DIFFERS") return kExitDisagree;
+  if (error.reason == "TARGET_NAME_DIFFERS" || error.reason == "COORDINATED") return kExitDisagree;
   return std::string_view(error.reason).starts_with("DATABASE_") ? kExitDatabase : kExitPlan;
 }
 

@@ -29,7 +29,8 @@ std::string flag_text(const char* name, const std::string& value, const std::str
 
 std::string database_flags(const Settings& settings) {
   static const Settings kDefault;
-  return database(settings.database) + password_command(settings.password_command) +
+  return (settings.database_from_url ? " --database \"$DATABASE_URL\"" : database(settings.database)) +
+         password_command(settings.password_command) +
          flag_text("--application", settings.application, kDefault.application);
 }
 
@@ -38,6 +39,7 @@ std::string directory_flags(const Settings& settings) {
 }
 
 std::string round_flags(const Settings& settings) {
+  if (settings.local) return " --local";
   std::string text = flag_text("--party", settings.party, "");
   if (settings.quorum) text += " --quorum " + std::to_string(*settings.quorum);
   for (const std::string& party : settings.expect) text += flag_text("--expect", party, "");

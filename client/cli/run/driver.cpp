@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <map>
@@ -12,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/escaping.h"
 #include "base/kill_point.h"
 #include "base/name.h"
 #include "base/version.h"
@@ -19,6 +21,7 @@
 #include "client/cli/output/daemon_text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
 #include "db/pacing.h"
@@ -468,11 +471,10 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
 int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings) {
   const std::string message = ended.message + (ended.cause.empty() ? "" : "\n" + ended.cause);
   reporter.say(message);
-  if (settings.result_file.empty()) return ended.exit_code;
   boost::json::object result{
       {"outcome", ended.outcome},
       {"exit_code", ended.exit_code},
-      {"message", message},
+      {"message", shown_lines(message)},
       {"target", settings.target},
       {"party", settings.party},
       {"round", ended.round_id},
@@ -482,8 +484,12 @@ int finish(const Ended& ended, ProgressReporter& reporter, const Settings& setti
       {"by_this_process", ended.by_this_process},
       {"steps_done", ended.steps_done},
   };
+  if (ended.exit_code != kExitOk) result["error"] = error_json(ended.exit_code, plain_error(message));
+  const std::string line = boost::json::serialize(result) + "\n";
+  if (settings.output == "json") std::fputs(line.c_str(), stdout);
+  if (settings.result_file.empty()) return ended.exit_code;
   std::ofstream file(settings.result_file, std::ios::trunc);
-  file << boost::json::serialize(result) << "\n";
+  file << line;
   file.flush();
   if (!file)
     reporter.warn("could not write the result to " + settings.result_file +

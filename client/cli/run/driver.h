@@ -76,7 +76,8 @@ SessionOptions session_options(const Settings& settings);
 // The time until --timeout expires, or 0 if it has expired.
 Duration time_left(const Session& session);
 
-// Prints the final line, writes --result and returns the exit code. Failure to write the file is only a warning.
+// Prints the final line, writes --result and the same JSON for --output json, and returns the exit code. Failure to
+// write the file is only a warning.
 int finish(const Ended& ended, ProgressReporter& reporter, const Settings& settings);
 
 }  // namespace syzygy::cli

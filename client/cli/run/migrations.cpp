@@ -196,6 +196,25 @@ Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, cons
 
 std::string Migrations::in_tool_syntax(const std::string& message) const { return in_words_of(format_, message); }
 
+std::string Migrations::failure_text(const StepId& step, const migration::StepFailed& failed) const {
+  std::string text = in_tool_syntax(failed.message);
+  if (!failed.exists) return text;
+  text += "\nIf the database already has every change of this migration, record it without running it: " +
+          suggest(suggested::kHistoryMarkApplied, options_.command_flags, {step.value});
+  if (history_empty_ && directory_.size() > 1 && same_id(step, directory_.front().id)) {
+    text += "\nIf the database was loaded from a dump, name the last migration that it has: " +
+            suggest(suggested::kHistoryAdopt, options_.command_flags, {"--at", "ID"});
+  }
+  return text;
+}
+
+Result<migration::Snapshot> Migrations::read_history() {
+  auto snapshot = target_->snapshot();
+  if (!snapshot) return snapshot;
+  if (auto accepted = accept_history(*snapshot); !accepted) return std::unexpected(accepted.error());
+  return snapshot;
+}
+
 Result<CurrentPlan> Migrations::look() {
   auto snapshot = target_->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
@@ -222,7 +241,8 @@ Result<void> Migrations::await_replicas(const Context& context) {
                                  context.quit);
 }
 
-Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) {
+Result<void> Migrations::accept_history(const migration::Snapshot& snapshot) {
+  history_empty_ = snapshot.applied.empty();
   match_history(directory_, migration::applied_steps(snapshot));
   if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
@@ -230,6 +250,11 @@ Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) {
   if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
   if (auto refusal = migration::refuses_unadopted(snapshot, known(), options_.command_flags))
     return std::unexpected(*refusal);
+  return {};
+}
+
+Result<CurrentPlan> Migrations::plan_for(migration::Snapshot snapshot) {
+  if (auto accepted = accept_history(snapshot); !accepted) return std::unexpected(accepted.error());
   auto made = plan(snapshot, options_.command_flags);
   if (!made) return std::unexpected(made.error());
   return CurrentPlan{std::move(snapshot), std::move(*made)};

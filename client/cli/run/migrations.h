@@ -31,8 +31,10 @@ class Migrations {
   // Errors: those of read_directory() and open_target(). plan_exit_code() maps them to 65 or 66.
   static Result<Migrations> open(const Context& context, Reach reach = Reach::kOnce);
 
-  // Reads the history and computes the plan. Fails, with a suggested command, if another tool's history has not been
-  // adopted or the fence row belongs to another target.
+  // Fails, with a suggested command, if another tool's history has not been adopted, or if the history belongs to
+  // another target or schema.
+  Result<migration::Snapshot> read_history();
+  // The same, and computes the plan.
   Result<CurrentPlan> look();
   // The same for a process that may apply: creates Syzygy's tables if they are missing, and refuses a post-deploy plan
   // that would overtake a pre-deploy migration.
@@ -51,8 +53,11 @@ class Migrations {
   [[nodiscard]] const std::vector<Migration>& directory() const { return directory_; }
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
+  // The failure's message for this process's user, with the command that records a migration that was run by hand.
+  [[nodiscard]] std::string failure_text(const StepId& step, const migration::StepFailed& failed) const;
 
  private:
+  Result<void> accept_history(const migration::Snapshot& snapshot);
   [[nodiscard]] Result<CurrentPlan> plan_for(migration::Snapshot snapshot);
 
   std::unique_ptr<migration::Target> target_;
@@ -60,6 +65,7 @@ class Migrations {
   PlanRequest request_;
   migration::TargetOptions options_;
   std::string format_;
+  bool history_empty_ = false;  // when it was last read
 };
 
 Dialect dialect_of(const std::string& database_url);

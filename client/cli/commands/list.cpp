@@ -1,0 +1,125 @@
+// syzygy list: shows which migrations of the directory are applied and which are pending. It only reads.
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <map>
+#include <set>
+
+#include "base/escaping.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
+#include "client/cli/run/migrations.h"
+#include "history/ledger.h"
+#include "migration/source/order.h"
+
+namespace syzygy::cli {
+namespace {
+
+struct ListedMigration {
+  std::string id;
+  std::string name = {};
+  std::string file = {};
+  std::string state = {};
+  std::optional<Stage> stage = {};
+  std::optional<Instant> applied_at = {};
+};
+
+// The stage of every migration that a run would apply, by step_key(). Changed files and the order do not matter here.
+Result<std::map<std::string, Stage>> pending_stages(const Migrations& migrations, const migration::Snapshot& snapshot,
+                                                    PlanRequest request) {
+  request.allow_out_of_order = true;
+  std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  for (AppliedStep& step : applied) step.content.clear();
+  const auto plan = make_plan(migrations.directory(), applied, request);
+  if (!plan) return std::unexpected(plan.error());
+  std::map<std::string, Stage> stages;
+  for (const Step& step : plan->plan.steps) stages.emplace(migration::step_key(step.id), step.stage);
+  return stages;
+}
+
+// Applied migrations without a file, then the directory in its order. `pending` is null if it is unknown.
+std::vector<ListedMigration> list_migrations(const std::vector<Migration>& directory,
+                                             const migration::Snapshot& snapshot,
+                                             const std::map<std::string, Stage>* pending) {
+  const DirectoryOrder order(directory);
+  std::vector<ListedMigration> listed;
+  std::map<std::string, const migration::AppliedRow*> applied;
+  for (const migration::AppliedRow& row : snapshot.applied) {
+    applied.emplace(migration::step_key(row.step.id), &row);
+    if (order.find(row.step.id) != nullptr || migration::is_repeatable(row.step.id)) continue;
+    listed.push_back({row.step.id.value, "", "", "missing", row.step.stage, row.at});
+  }
+  std::set<std::string> begun;
+  for (const migration::BegunStep& mark : snapshot.begun) {
+    if (mark.ended.empty()) begun.insert(migration::step_key(mark.id));
+  }
+  for (const Migration& one : directory) {
+    const std::string key = migration::step_key(one.id);
+    ListedMigration line{one.id.value, one.name, one.up.path, "pending"};
+    if (const auto found = applied.find(key); found != applied.end()) {
+      const AppliedStep& step = found->second->step;
+      const bool same = step.content.empty() || one.up.cannot_run || same_file(step.content, one.up.content);
+      line.state = same ? "applied" : "changed";
+      line.stage = step.stage;
+      line.applied_at = found->second->at;
+    } else if (pending != nullptr && pending->contains(key)) {
+      line.stage = pending->at(key);
+    } else if (pending != nullptr) {
+      line.state = "skipped";  // a baseline, or replaced by one
+    }
+    if (begun.contains(key)) line.state = "unfinished";
+    listed.push_back(std::move(line));
+  }
+  return listed;
+}
+
+void show_migrations(const Settings& settings, const std::vector<ListedMigration>& listed) {
+  constexpr std::size_t kNameWidthMax = 60;
+  const auto label = [](const ListedMigration& one) {
+    return shown(one.id + (one.name.empty() ? "" : " " + one.name));
+  };
+  std::size_t width = 0;
+  for (const ListedMigration& one : listed) width = std::max(width, std::min(label(one).size(), kNameWidthMax));
+  boost::json::array rows;
+  std::string text;
+  std::size_t applied = 0;
+  std::size_t pending = 0;
+  for (const ListedMigration& one : listed) {
+    boost::json::object row{{"id", shown(one.id)}, {"name", shown(one.name)}, {"file", shown(one.file)},
+                            {"state", one.state},  {"stage", nullptr},        {"applied_at_ms", nullptr}};
+    const std::string stage(one.stage ? to_string(*one.stage) : "-");
+    if (one.stage) row["stage"] = stage;
+    text += fmt::format("{:<10}  {:<{}}  ", one.state, label(one), width);
+    if (one.applied_at) {
+      row["applied_at_ms"] = one.applied_at->ms;
+      const auto seconds = static_cast<std::time_t>(one.applied_at->ms / 1'000);
+      text += fmt::format("{:<11}  {:%Y-%m-%d %H:%M:%S} UTC\n", stage, fmt::gmtime(seconds));
+      ++applied;
+    } else {
+      text += stage + "\n";
+      if (one.state != "skipped") ++pending;
+    }
+    rows.push_back(std::move(row));
+  }
+  print_result(settings, {{"migrations", rows}, {"applied", applied}, {"pending", pending}},
+               fmt::format("{}{} applied, {} pending", text, applied, pending));
+}
+
+}  // namespace
+
+int run_command(const Context& context, const ListArgs&) {
+  if (const int code = require_project(context)) return code;
+  auto opened = Migrations::open(context);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  const auto snapshot = opened->read_history();
+  if (!snapshot) return fail(context, plan_exit_code(snapshot.error()), snapshot.error());
+  const auto pending = pending_stages(*opened, *snapshot, plan_request(context.settings));
+  if (!pending) context.reporter.warn(opened->in_tool_syntax(pending.error().message));
+  show_migrations(context.settings, list_migrations(opened->directory(), *snapshot, pending ? &*pending : nullptr));
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

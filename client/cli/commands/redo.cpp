@@ -1,0 +1,27 @@
+// syzygy redo: reverts the last migration of a development database and applies it again, in one local run.
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/direct.h"
+#include "client/cli/run/process_exit.h"
+#include "migration/plan/single_step.h"
+
+namespace syzygy::cli {
+
+int run_command(const Context& context, const RedoArgs&) {
+  if (const int code = require_project(context)) return code;
+  auto opened = Migrations::open(context);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  end_on_signal(false);
+  return run_direct(context, *opened, MigrateArgs{}, [&](const migration::Snapshot& snapshot) {
+    std::optional<StepId> just_reverted;
+    if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
+      just_reverted = snapshot.recent.front().id;
+    }
+    auto plan = make_redo_plan(opened->directory(), migration::applied_steps(snapshot), just_reverted,
+                               plan_request(context.settings));
+    if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
+    return plan;
+  });
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,95 @@
+// Commands for a development database, which need no daemon: init, new, list, redo. Also the rules of migrate --local.
+#include "address/address.h"
+#include "client/cli/config/flags.h"
+
+namespace syzygy::cli {
+namespace {
+
+// Only commands that cannot work without a database and that involve no daemon. For any other, a variable that the
+// application happens to set would change what the command does.
+bool reads_database_url(const Settings& s) {
+  if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
+  return s.local || s.command == "list" || s.command == "backfill";
+}
+
+// A pipeline must never become a local run because a file or a variable says so.
+std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
+  if (args.local_given) {
+    if (!args.coordination_given && !args.break_glass) return {};
+    return "--local runs without a daemon, so it cannot be combined with --target, --party, --quorum, --expect, --vote "
+           "or --break-glass; remove either";
+  }
+  if (!args.coordination_given && !args.break_glass && s.party.empty() && !s.quorum && s.expect.empty()) return {};
+  return "local is set in syzygy.toml or SYZYGY_LOCAL, but this run also has settings for coordination. Pass "
+         "--local=false to migrate through the daemon, or --local for a development database";
+}
+
+}  // namespace
+
+std::string resolve_local(Settings& s, const Arguments& arguments,
+                          const std::function<const char*(const std::string&)>& environment) {
+  if (const auto* args = std::get_if<MigrateArgs>(&arguments); args != nullptr && s.local) {
+    if (std::string conflict = conflict_with_local(s, *args); !conflict.empty()) return conflict;
+  }
+  if (std::holds_alternative<RedoArgs>(arguments)) s.local = true;
+  if (s.local) {
+    // A name in the fence row would mark the database as coordinated.
+    s.target.clear();
+    s.party.clear();
+  }
+  if (const char* url = environment("DATABASE_URL"); url != nullptr && s.database.empty() && reads_database_url(s)) {
+    s.database = address::trimmed(url);
+    s.database_from_url = !s.database.empty();
+  }
+  return {};
+}
+
+void declare_local(CLI::App& app, Commands& commands, Settings& s) {
+  commands.arguments_of<InitArgs>("init");
+  auto [init, init_flags] =
+      add_command(commands, app, "init", "Find the project's migrations and their format, and write syzygy.toml");
+  add_directory(*init_flags, s);
+  add_dialect(*init_flags, s);
+  add_output(*init_flags, s);
+  init->footer(R"(Examples:
+  syzygy init                                      # detects an existing directory, or creates migrations/
+  syzygy init --dir db/migrations --format goose
+
+Exit codes: 0 written; 2 usage, or syzygy.toml exists; 65 the directory cannot be read.)");
+
+  auto& args = commands.arguments_of<NewArgs>("new");
+  auto [create, create_flags] =
+      add_command(commands, app, "new", "Create the next migration in the directory's format");
+  create->add_option("name", args.name, "What the migration does, e.g. add_email")->required();
+  add_directory(*create_flags, s);
+  add_dialect(*create_flags, s);
+  add_output(*create_flags, s);
+  create->footer(R"(Example:
+  syzygy new add_email
+
+Exit codes: 0 created; 2 usage, or the files cannot be written; 65 invalid name, or the directory cannot be read.)");
+
+  const auto add_project = [&](const std::string& name, const std::string& help) {
+    const std::pair<CLI::App*, Flags*> command = add_command(commands, app, name, help);
+    add_database(*command.second, s);
+    add_directory(*command.second, s);
+    add_stages(*command.second, s);
+    add_output(*command.second, s);
+    return command.first;
+  };
+  commands.arguments_of<ListArgs>("list");
+  add_project("list", "List the applied and pending migrations")->footer(R"(Example:
+  syzygy list --database postgresql://orders@db/orders --dir migrations
+
+Without --database, DATABASE_URL is used. Exit codes: 0 success; 2 usage; 65 invalid migrations; 66 database error.)");
+
+  commands.arguments_of<RedoArgs>("redo");
+  add_project("redo", "Revert the last migration of a development database, and apply it again")->footer(R"(Example:
+  syzygy redo --database sqlite:app.db --dir migrations
+
+Without --database, DATABASE_URL is used. The file may have changed since it was applied.
+Exit codes: 0 success; 2 usage; 65 no down migration, or invalid migrations; 66 database error; 80 the migration failed;
+82 a daemon coordinates the database.)");
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,248 @@
+#include "client/cli/run/direct.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "applier/compare.h"
+#include "client/cli/commands/plan.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/driver.h"
+#include "migration/plan/stage_order.h"
+
+namespace syzygy::cli {
+namespace {
+
+Ended direct_end(int code, std::string message) {
+  Ended ended;
+  ended.exit_code = code;
+  ended.outcome = code == kExitOk              ? "applied"
+                  : code == kExitPlan          ? "plan_failed"
+                  : code == kExitIndeterminate ? "indeterminate"
+                                               : "failed";
+  ended.message = std::move(message);
+  return ended;
+}
+
+Ended direct_end(const Error& error) { return direct_end(plan_exit_code(error), error.message); }
+
+Ended direct_interruption(const Context& context) {
+  return direct_end(kExitSignalBase + context.stop.signal(),
+                    "interrupted by a signal; any open transaction was rolled back. Rerun this command to continue");
+}
+
+// Why a run ended. The message of a success is left to the caller.
+struct DirectEnding {
+  const Context& context;
+  const Migrations& migrations;
+  std::string step;  // at which it ended
+
+  Ended operator()(const migration::Completed&) const { return direct_end(kExitOk, ""); }
+  Ended operator()(const migration::Changed& changed) const {
+    return direct_end(kExitFailed, changed.detail + ". Rerun this command to recompute the plan");
+  }
+  Ended operator()(const migration::FencedOut&) const {
+    return direct_end(kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
+  }
+  Ended operator()(const migration::StepFailed& failed) const {
+    return direct_end(kExitFailed, migrations.failure_text(StepId{step}, failed));
+  }
+  Ended operator()(const migration::Cancelled&) const { return direct_interruption(context); }
+  Ended operator()(const migration::NotPending&) const {
+    return direct_end(kExitFailed, "step " + step + " is no longer pending; rerun this command");
+  }
+  Ended operator()(const migration::ConnectionUnstable& unstable) const {
+    return direct_end(kExitFailed, unstable_text(step, unstable));
+  }
+  Ended operator()(const migration::PartlyApplied&) const {
+    const CommandFlags flags = command_flags(context.settings);
+    return direct_end(kExitIndeterminate,
+                      partly_applied_text(step) + ". Inspect the database. If the step is complete, run " +
+                          suggest(suggested::kHistoryAdopt, flags, {"--at", step}) + "; if it can run again, run " +
+                          suggest(suggested::kHistoryRepair, flags, {step}));
+  }
+  Ended operator()(const migration::Unsettled& unsettled) const {
+    return direct_end(kExitIndeterminate,
+                      unsettled_text(step, unsettled.why ? unsettled.why->message : "interrupted by a signal"));
+  }
+};
+
+// "2 applied, 1 deferred to post-deploy", or "1 reverted, 1 applied".
+std::string direct_summary(const Settings& settings, const MigrationPlan& plan) {
+  const std::vector<Step>& steps = plan.plan.steps;
+  const auto reverted = static_cast<std::size_t>(std::ranges::count(steps, Direction::kDown, &Step::direction));
+  if (reverted > 0 && reverted < steps.size()) {
+    return count_text(reverted, true) + ", " + count_text(steps.size() - reverted, false);
+  }
+  return count_text(steps.size(), !settings.revert_to.empty()) + deferred_text(plan);
+}
+
+class DirectRun {
+ public:
+  DirectRun(const Context& context, Migrations& migrations, const MigrateArgs& args, const DirectPlanner& planner)
+      : context_(context), s_(context.settings), migrations_(migrations), args_(args), planner_(planner) {}
+
+  Ended run() {
+    if (auto over = look()) return std::move(*over);
+    const migration::BreakGlass request = claim_request();
+    if (!s_.local) {
+      context_.reporter.warn("break-glass run: applying without the daemon; other runs for this target must wait");
+    }
+    const auto say = [&](const migration::Progress& progress) { print_progress(context_.reporter, "", progress); };
+    const auto begun = migrations_.target().break_glass_begin(request, say, context_.quit);
+    if (const Error* error = std::get_if<Error>(&begun)) {
+      return direct_end(error->reason == "COORDINATED" ? kExitDisagree : kExitDatabase, error->message);
+    }
+    if (std::holds_alternative<migration::ClaimCancelled>(begun)) return direct_interruption(context_);
+    if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&begun)) {
+      return direct_end(kExitElsewhere,
+                        "blocked by " + blocked->blocker.session + "; wait for it or end it, then rerun this command");
+    }
+    const auto& started = std::get<migration::BreakGlassStarted>(begun);
+    Ended ended = apply(request, started);
+    ended.round_id = request.round.value;
+    ended.token = started.token.value;
+    const auto released = migrations_.target().break_glass_end();
+    if (ended.exit_code != kExitOk) return ended;
+    if (!released) return direct_end(kExitIndeterminate, released.error().message);
+    if (const auto replayed = migrations_.await_replicas(context_); !replayed) {
+      context_.reporter.say(ended.message);
+      ended.exit_code = kExitDatabase;
+      ended.outcome = "replica_behind";
+      ended.message = replayed.error().message;
+    }
+    return ended;
+  }
+
+ private:
+  // Ends the run without a claim if there is nothing to do. The plan is discarded before the real one is computed under
+  // the fence, because both may be large.
+  std::optional<Ended> look() {
+    if (auto prepared = migrations_.target().prepare(); !prepared) {
+      return direct_end(kExitDatabase, prepared.error().message);
+    }
+    const auto snapshot = migrations_.read_history();
+    if (!snapshot) return direct_end(snapshot.error());
+    const auto plan = planner_(*snapshot);
+    if (!plan) return direct_end(plan.error());
+    if (!plan->steps.empty()) return std::nullopt;
+    Ended ended = direct_end(
+        kExitOk, plan->held_back.empty() ? "nothing to do: no migration is pending" : direct_summary(s_, *plan));
+    ended.outcome = "nothing_pending";
+    return ended;
+  }
+
+  [[nodiscard]] migration::BreakGlass claim_request() const {
+    migration::BreakGlass request;
+    request.local = s_.local;
+    request.incarnation = random_incarnation();
+    request.round =
+        RoundId{std::string(s_.local ? migration::kLocalRoundPrefix : "break-glass-") + request.incarnation.value};
+    request.who = (s_.party.empty() ? "" : s_.party + " ") + actor_of(s_);
+    request.reason = s_.reason;
+    request.attest_stopped = args_.attest_stopped;
+    request.policy =
+        args_.on_blocked == "terminate" ? migration::BlockedPolicy::kTerminate : migration::BlockedPolicy::kWait;
+    request.wait_max = database_wait_limit(s_);
+    return request;
+  }
+
+  [[nodiscard]] std::optional<Ended> refusal(const MigrationPlan& plan, const migration::Snapshot& snapshot) const {
+    // No old code runs against a development database, or before a first deployment.
+    const bool gated = !s_.local && !args_.ignore_gate && plan.first_deployment_reason.empty();
+    for (const Step& step : plan.plan.steps) {
+      if (const auto* mark = migration::unfinished(snapshot, step.id)) {
+        return direct_end(kExitIndeterminate,
+                          migration::left_unfinished(*mark, command_flags(s_)) + ". Nothing was applied.");
+      }
+      if (!gated || step.stage == Stage::kPreDeploy) continue;
+      const bool known = step.stage == Stage::kPostDeploy;
+      return direct_end(kExitGate, "step " + step.id.value + (known ? " is post-deploy" : " may break old code") +
+                                       ", and the release gate cannot check for old code without the daemon; pass " +
+                                       (known ? "--pre-deploy to defer it, or " : "") +
+                                       "--ignore-gate if you have verified that the old code has stopped");
+    }
+    return std::nullopt;
+  }
+
+  // REQUIRES: the claim.
+  Ended apply(const migration::BreakGlass& claim, const migration::BreakGlassStarted& started) {
+    const auto plan = planner_(started.snapshot);
+    if (!plan) return direct_end(kExitPlan, plan.error().message);
+    if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
+    if (const std::string why = why_everything(s_, *plan); !why.empty()) context_.reporter.say(why);
+    migration::RunRequest request;
+    request.run.round = claim.round;
+    request.run.token = started.token;
+    request.run.incarnation = claim.incarnation;
+    request.run.who = (s_.local ? "local: " : "break-glass: ") + claim.who;
+    request.run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
+    request.run.directory = migrations_.known();
+    request.plan = plan->plan.steps;
+    request.pending = plan->steps;
+    request.settle_max = database_wait_limit(s_);
+    const migration::RunSummary summary = migration::apply_steps(
+        migrations_.target(), request, printing_observer(context_.reporter, plan->plan), context_.quit);
+    const std::string step = summary.index < plan->steps.size() ? plan->steps[summary.index].step.id.value : "";
+    Ended ended = std::visit(DirectEnding{context_, migrations_, step}, summary.ending);
+    ended.steps_done = summary.index;
+    ended.by_this_process = summary.index > 0;
+    if (ended.exit_code != kExitOk) return ended;
+    if (s_.local && !plan->steps.empty()) warn_if_unwritten(plan->steps.back());
+    ended.message = direct_summary(s_, *plan) +
+                    (s_.local ? " in " + migrations_.describe()
+                              : fmt::format(" (fencing token {}); the daemon records this run at the next join",
+                                            started.token.value));
+    return ended;
+  }
+
+  // The file that `syzygy new` has just created is easily applied before it is written.
+  void warn_if_unwritten(const PlannedStep& step) const {
+    const std::vector<Migration>& all = migrations_.directory();
+    if (step.step.direction != Direction::kUp || !step.statements.empty() || step.step.id != all.back().id) return;
+    context_.reporter.warn(step.file + " has no statements, and is now recorded as applied. Before you edit it, run: " +
+                           suggest(suggested::kMigrate, command_flags(s_),
+                                   {"--revert-to", all.size() > 1 ? all[all.size() - 2].id.value : "zero"}));
+  }
+
+  const Context& context_;
+  const Settings& s_;
+  Migrations& migrations_;
+  const MigrateArgs& args_;
+  const DirectPlanner& planner_;
+};
+
+// Whether the error is that the last applied migration was edited.
+bool is_edit_of_last(const Error& error, const migration::Snapshot& snapshot) {
+  return error.reason == "STEP_CHANGED" && same_id(StepId{error.metadata.at("id")}, snapshot.applied.back().step.id);
+}
+
+}  // namespace
+
+int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args, const DirectPlanner& planner) {
+  // Before anything is written, and also if nothing is pending.
+  if (const auto allowed = context.settings.local ? migrations.target().refuse_coordinated() : Result<void>{};
+      !allowed) {
+    return fail(context, plan_exit_code(allowed.error()), allowed.error());
+  }
+  return finish(DirectRun(context, migrations, args, planner).run(), context.reporter, context.settings);
+}
+
+int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args) {
+  const CommandFlags flags = command_flags(context.settings);
+  return run_direct(context, migrations, args, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
+    auto plan = migrations.plan(snapshot, flags);
+    if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot)) {
+      plan.error().message += "\nTo revert it and apply the new version, run: " + suggest(suggested::kRedo, flags);
+    }
+    if (!plan) return plan;
+    if (auto ordered = check_stage_order(*plan, flags); !ordered) return std::unexpected(ordered.error());
+    return plan;
+  });
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,124 @@
+#include "migration/plan/single_step.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/name.h"
+#include "base/sha256.h"
+#include "migration/source/order.h"
+
+namespace syzygy {
+namespace {
+
+PlanRequest without_range(PlanRequest request) {
+  request.stage = PlanStage::kAll;
+  request.to.reset();
+  request.revert_to.reset();
+  request.first_deployment.reset();
+  return request;
+}
+
+auto has_id(const StepId& id) {
+  return [&id](const AppliedStep& step) { return same_id(step.id, id); };
+}
+
+// The plan of that migration alone, whatever else is pending.
+Result<MigrationPlan> plan_only_up(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                                   const Migration& migration, const PlanRequest& request) {
+  PlanRequest up = without_range(request);
+  up.to = migration.id;
+  up.allow_out_of_order = true;
+  auto plan = make_plan(migrations, applied, up);
+  if (!plan) return plan;
+  std::erase_if(plan->steps, [&](const PlannedStep& step) { return !same_id(step.step.id, migration.id); });
+  if (plan->steps.empty()) {
+    return failure(ErrorCode::kFailedPrecondition, "PLAN_INVALID",
+                   migration.up.path + ": migration " + migration.id.value +
+                       " would not run in this database, because a baseline replaces it or it is a baseline that is "
+                       "not needed; make the change in a new migration");
+  }
+  plan->plan.steps = {plan->steps.front().step};
+  return plan;
+}
+
+const Migration* last_applied(const DirectoryOrder& order, const std::vector<AppliedStep>& applied) {
+  const Migration* last = nullptr;
+  for (const AppliedStep& step : applied) {
+    const Migration* found = order.find(step.id);
+    if (found != nullptr && !found->repeatable && (last == nullptr || found > last)) last = found;
+  }
+  return last;
+}
+
+}  // namespace
+
+Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, std::vector<AppliedStep> applied,
+                                     const std::optional<StepId>& just_reverted, const PlanRequest& request) {
+  if (const Migration* reverted = just_reverted ? find_migration(migrations, *just_reverted) : nullptr) {
+    return plan_only_up(migrations, applied, *reverted, request);
+  }
+  const DirectoryOrder order(migrations);
+  const Migration* last = last_applied(order, applied);
+  if (last == nullptr) {
+    return failure(ErrorCode::kFailedPrecondition, "NOTHING_APPLIED",
+                   "no migration of this directory is applied, so there is nothing to redo. To apply them, run: " +
+                       suggest(suggested::kMigrate, request.command_flags));
+  }
+  const auto row = std::ranges::find_if(applied, has_id(last->id));
+  row->content.clear();  // not compared
+  // Files that were squashed away must not be reverted. One that was applied later blocks the revert.
+  const auto is_gone = [&](const AppliedStep& step) { return order.find(step.id) == nullptr; };
+  applied.erase(std::remove_if(applied.begin(), row, is_gone), row);
+
+  PlanRequest down = without_range(request);
+  down.revert_to = last == migrations.data() ? StepId{"zero"} : (last - 1)->id;
+  auto revert = make_plan(migrations, applied, down);
+  if (!revert && revert.error().reason != "DOWN_MISSING") return revert;
+  // The second half is planned before the first runs, so that a mistake in the file reverts nothing.
+  std::erase_if(applied, has_id(last->id));
+  auto again = plan_only_up(migrations, applied, *last, request);
+  if (!again) return again;
+  if (!revert || (revert->steps.back().statements.empty() && !again->steps.front().statements.empty())) {
+    return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING",
+                   last->up.path + ": migration " + last->id.value +
+                       " has no down migration, so it cannot be redone. Write the statements that undo it in the "
+                       "directory's format (-- syzygy:down, -- +goose Down, -- migrate:down, or a down file), or make "
+                       "the change in a new migration",
+                   {{"id", last->id.value}, {"file", last->up.path}});
+  }
+  revert->plan.steps.push_back(again->steps.front().step);
+  revert->steps.push_back(std::move(again->steps.front()));
+  return revert;
+}
+
+Result<Step> step_to_mark(const std::vector<Migration>& migrations, std::vector<AppliedStep> applied, const StepId& id,
+                          const PlanRequest& request) {
+  const Migration* migration = find_migration(migrations, id);
+  if (migration == nullptr) {
+    return failure(ErrorCode::kInvalidArgument, "STEP_UNKNOWN",
+                   "the directory has no migration " + printable(id.value) +
+                       ". To see the IDs, run: " + suggest(suggested::kList, request.command_flags));
+  }
+  if (std::ranges::any_of(applied, has_id(migration->id))) {
+    return failure(ErrorCode::kAlreadyExists, "STEP_APPLIED",
+                   "migration " + migration->id.value + " is already applied; nothing was changed");
+  }
+  // A file that cannot run has no checksum, and none is compared with it.
+  const std::string& content = migration->up.content;
+  Step step{migration->id, Direction::kUp, Stage::kUnknown, content.empty() ? sha256_hex("") : content, true};
+  if (const auto plan = plan_only_up(migrations, applied, *migration, request)) step = plan->plan.steps.front();
+
+  applied.push_back({step.id, step.content, step.stage});
+  const auto afterwards = make_plan(migrations, applied, without_range(request));
+  if (!afterwards && afterwards.error().reason == "OUT_OF_ORDER" &&
+      afterwards.error().metadata.at("applied") == step.id.value) {
+    return failure(ErrorCode::kFailedPrecondition, "OUT_OF_ORDER",
+                   "migration " + afterwards.error().metadata.at("id") + " is pending and comes before " +
+                       step.id.value +
+                       ". Apply or mark it first, or pass --allow-out-of-order here and to the run that applies it",
+                   afterwards.error().metadata);
+  }
+  return step;
+}
+
+}  // namespace syzygy
