@@ -22,10 +22,11 @@ from tests.e2e.support.reference import reference_page
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 REFERENCE = os.path.join(ROOT, "docs", "reference.md")
 
-# Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate.
+# Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate, pg_dump.
 OTHERS = set(
     """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --no-check-order
+    --schema-only --no-owner --exclude-schema --exclude-table
     --only --installed --from-file --set --weeks""".split()
 )
 
@@ -150,9 +151,11 @@ class DocsTest(unittest.TestCase):
         for line in quoted.splitlines():
             self.assertIn(line.removeprefix("$ "), tutorial)
 
-    def test_the_tutorial(self) -> None:
-        """Runs the `sh` blocks in one shell. The lines of a `text` block must appear, in order, in the output of the block before it."""
-        blocks = code_blocks("docs/tutorial.md")
+    def follow(self, page: str) -> str:
+        """Runs the `sh` blocks in one shell, and returns its directory.
+
+        The lines of a `text` block must appear, in order, in the output of the block before it."""
+        blocks = code_blocks(page)
         self.assertEqual({language for language, _ in blocks}, {"sh", "text"})
         script = "".join(
             f"exec > ../output-{index} 2>&1\n{content}" for index, (language, content) in enumerate(blocks) if language == "sh"
@@ -172,6 +175,22 @@ class DocsTest(unittest.TestCase):
                 printed = iter(stable_lines(outputs[index - 1]))
                 for line in stable_lines(shown):
                     self.assertTrue(line in printed, f"{line!r} is missing or out of order in:\n{outputs[index - 1]}")
+        return here
+
+    def test_local_development(self) -> None:
+        with closing(sqlite3.connect(Path(self.follow("docs/local.md"), "app.db"))) as database:
+            self.assertEqual([row[1] for row in database.execute("PRAGMA table_info(users)")], ["id", "email"])
+
+    def test_the_local_start_of_the_readme(self) -> None:
+        (block,) = [content for _, content in code_blocks("README.md") if "syzygy init" in content]
+        here, env = self.empty_directory()
+        run = subprocess.run(["bash", "-ec", block], cwd=here, env=env, capture_output=True, text=True, timeout=BOUND)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.assertIn("created migrations/0001_create_users.sql", run.stdout)
+        self.assertIn("syzygy: 1 applied", run.stderr)
+
+    def test_the_tutorial(self) -> None:
+        here = self.follow("docs/tutorial.md")
         with closing(sqlite3.connect(Path(here, "shop.db"))) as database:
             self.assertEqual([row[1] for row in database.execute("PRAGMA table_info(users)")], ["id", "name", "email"])
 
