@@ -1,6 +1,5 @@
 #include "client/cli/run/activity_outbox.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace syzygy::cli {
@@ -23,13 +22,15 @@ void ActivityOutbox::put(activity::Backfill backfill) {
 
 void ActivityOutbox::put_all(std::vector<activity::Backfill> backfills) {
   std::erase_if(backfills_, [](const auto& entry) { return !is_attended(entry.second.value); });
-  const auto finished =
-      std::stable_partition(backfills.begin(), backfills.end(), [](const auto& one) { return !one.finished(); });
   activity::Report report;
-  report.all_backfills = static_cast<std::size_t>(finished - backfills.begin()) <= activity::kBackfillsMax;
-  std::reverse(finished, backfills.end());  // keep the newest
-  if (backfills.size() > activity::kBackfillsMax) backfills.resize(activity::kBackfillsMax);
-  report.backfills = std::move(backfills);
+  for (const activity::Backfill& backfill : backfills) {
+    if (!backfill.finished()) report.backfills.push_back(backfill);
+  }
+  report.all_backfills = report.backfills.size() <= activity::kBackfillsMax;
+  for (auto newest = backfills.rbegin(); newest != backfills.rend(); ++newest) {
+    if (newest->finished()) report.backfills.push_back(std::move(*newest));
+  }
+  if (report.backfills.size() > activity::kBackfillsMax) report.backfills.resize(activity::kBackfillsMax);
   all_ = std::move(report);
   all_revision_ = ++revision_;
 }
