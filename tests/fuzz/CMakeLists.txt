@@ -27,6 +27,7 @@ endfunction()
 syzygy_fuzz(base LINK syzygy_round TARGETS name encoding record)
 syzygy_fuzz(migrations LINK syzygy_migration_plan syzygy_migration_rules TARGETS migration_text statements meaning conditions markers directory journal lint)
 syzygy_fuzz(generated LINK syzygy_migration_rewrite TARGETS generated_sql)
+syzygy_fuzz(workload LINK syzygy_workload_core TARGETS workload_file workload_statement)
 syzygy_fuzz(placeholders LINK syzygy_migration_source TARGETS placeholders)
 syzygy_fuzz(http LINK syzygy_http syzygy_wire syzygy_listen syzygy_proto
   TARGETS http_request route api_request event_id listen_address bearer)

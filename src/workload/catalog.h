@@ -1,0 +1,13 @@
+// catalog.h - reads what dependents.h needs from PostgreSQL's catalog, without locking a table of the application.
+#pragma once
+
+#include "base/result.h"
+#include "db/driver.h"
+#include "workload/dependents.h"
+
+namespace syzygy::workload {
+
+// REQUIRES: `db` is connected.
+Result<ObjectCatalog> read_object_catalog(migration::Driver& db);
+
+}  // namespace syzygy::workload

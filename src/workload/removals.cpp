@@ -1,0 +1,202 @@
+#include "workload/removals.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <tuple>
+
+#include "migration/sql/lexer.h"
+#include "workload/mentions.h"
+
+namespace syzygy::workload {
+namespace {
+
+std::optional<NameKind> name_kind(ObjectKind kind) {
+  switch (kind) {
+    case ObjectKind::kTable:
+    case ObjectKind::kView:
+    case ObjectKind::kMaterializedView:
+    case ObjectKind::kSequence:
+    case ObjectKind::kType:
+    case ObjectKind::kDomain:
+      return NameKind::kRelation;
+    case ObjectKind::kFunction:
+      return NameKind::kRoutine;
+    case ObjectKind::kSchema:
+      return NameKind::kSchema;
+    case ObjectKind::kExtension:
+      return NameKind::kExtension;
+    default:
+      return std::nullopt;  // statements do not name it
+  }
+}
+
+// Whether the strings that are `depth` levels inside the text drop or rename a kind of object that statements name.
+bool spells_removal(std::string_view text, int depth) {
+  static constexpr std::array<std::string_view, 8> kNotNamed = {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY",
+                                                                "INDEX",      "NOT",     "POLICY",     "TRIGGER"};
+  Lexer lexer(Dialect::kPostgres, text);
+  while (const auto token = lexer.next_visible()) {
+    if (depth > 0 && token->kind == LexemeKind::kString) {
+      // string_value() does not decode E'...', which is read as written.
+      if (spells_removal(string_value(*token).value_or(std::string(token->text.substr(2))), depth - 1)) return true;
+    } else if (depth == 0 && (token->is("DROP") || token->is("RENAME"))) {
+      const Lexeme what = lexer.next_visible().value_or(Lexeme{});
+      if (std::ranges::none_of(kNotNamed, [&](std::string_view word) { return what.is(word); })) return true;
+    }
+  }
+  return false;
+}
+
+// Why the action may remove something that it does not name; empty if it cannot.
+std::string why_uncheckable(const Action& action, std::string_view statement) {
+  if (action.kind == ActionKind::kDrop) {
+    const ObjectKind kind = action.object.kind;
+    const bool of_columns = kind == ObjectKind::kType || kind == ObjectKind::kDomain || kind == ObjectKind::kExtension;
+    if (of_columns && action.cascade) return "CASCADE may drop columns. Drop them by name, and remove CASCADE";
+    return action.detail == ActionDetail::kOwnedBy ? "DROP OWNED names no objects. Drop them by name" : "";
+  }
+  const bool dynamic = action.detail == ActionDetail::kDynamicSql;  // in strings within the string of a DO
+  const bool unread = action.kind == ActionKind::kUnknown || action.detail == ActionDetail::kUnparsedBody ||
+                      action.detail == ActionDetail::kUnparsedStatementInBody ||
+                      action.detail == ActionDetail::kOtherLanguage;
+  if (((dynamic || unread) && spells_removal(statement, 2)) ||
+      (unread && (spells_removal(statement, 1) || spells_removal(statement, 0)))) {
+    return "it contains DROP or RENAME in SQL that cannot be analysed. Write that as a plain statement";
+  }
+  return "";
+}
+
+// Follows the names that exist through a plan.
+class NameTracker {
+ public:
+  explicit NameTracker(const std::set<std::string>& ignored) : ignored_(ignored) {}
+
+  // `statement` is the action's text, or empty if that also contains other actions.
+  void apply(const Action& action, const std::string& statement) {
+    const ObjectName& object = action.object;
+    const bool of_column = action.detail == ActionDetail::kColumn || action.detail == ActionDetail::kAttribute;
+    switch (action.kind) {
+      case ActionKind::kCreate:
+      case ActionKind::kReplace:
+        redefine(action, statement);
+        appear(object, "", action.kind == ActionKind::kCreate && !action.if_exists, object.kind == ObjectKind::kTable);
+        break;
+      case ActionKind::kAddColumn:
+        appear(object, action.part, !action.if_exists, true);
+        break;
+      case ActionKind::kDrop:
+        redefine(action, "");
+        disappear(object, "", false);
+        break;
+      case ActionKind::kDropColumn:
+        disappear(object, action.part, false);
+        break;
+      case ActionKind::kRename:
+        if (of_column) {
+          disappear(object, action.part, true);
+          appear(object, action.new_name, true, false);
+        } else if (action.part.empty()) {
+          disappear(object, "", true);
+          appear({object.kind, object.schema, action.new_name}, "", true, false);
+        }
+        break;
+      case ActionKind::kSetSchema:
+        disappear(object, "", true);
+        appear({object.kind, action.new_name, object.name}, "", true, false);
+        break;
+      default:
+        break;
+    }
+  }
+
+  // What the actions since the last call have removed.
+  std::vector<Removal> end_step() {
+    std::vector<Removal> removals;
+    for (auto& [key, removal] : gone_) removals.push_back(std::move(removal));
+    gone_.clear();
+    return removals;
+  }
+
+  [[nodiscard]] const Redefinitions& redefined() const { return redefined_; }
+
+ private:
+  using Key = std::tuple<NameKind, std::string, std::string, std::string>;  // schema, name, column
+
+  static std::optional<Key> key_of(const ObjectName& object, const std::string& column) {
+    const auto kind = name_kind(object.kind);
+    if (!kind) return std::nullopt;
+    return Key{column.empty() ? *kind : NameKind::kColumn, object.schema == "public" ? "" : object.schema, object.name,
+               column};
+  }
+
+  void redefine(const Action& action, const std::string& statement) {
+    const ObjectName& object = action.object;
+    if (object.kind == ObjectKind::kTrigger && action.kind == ActionKind::kDrop) {
+      redefined_[{NameKind::kTrigger, trigger_name(action.on.name, object.name)}] = "";
+    } else if (object.kind == ObjectKind::kFunction) {
+      redefined_[{NameKind::kRoutine, object.name}] = statement;
+    } else if (object.kind == ObjectKind::kView || object.kind == ObjectKind::kMaterializedView) {
+      redefined_[{NameKind::kRelation, object.name}] = "";
+    }
+  }
+
+  // `is_new`: the name cannot have existed before. `empty`: it has none of the data of an earlier object.
+  void appear(const ObjectName& object, const std::string& column, bool is_new, bool empty) {
+    const auto key = key_of(object, column);
+    if (!key) return;
+    if (const auto gone = gone_.find(*key); gone != gone_.end()) {
+      if (gone->second.renamed || !empty) gone_.erase(gone);
+    } else if (is_new && object.kind != ObjectKind::kFunction) {  // other overloads may exist
+      created_.insert(*key);
+    }
+  }
+
+  void disappear(const ObjectName& object, const std::string& column, bool renamed) {
+    const auto key = key_of(object, column);
+    if (!key || created_.erase(*key) > 0 || created_.contains(*key_of(object, ""))) return;
+    // The helper columns and functions of `split` are not the application's.
+    const bool helper =
+        column.contains("_syzygy_") || (object.kind == ObjectKind::kFunction && object.name.starts_with("syzygy_"));
+    if (helper || ignored_.contains(object.name)) return;
+    const std::string qualified = (object.schema.empty() ? "" : object.schema + ".") + object.name;
+    gone_.insert({*key, Removal{std::get<0>(*key), object.name, column, renamed,
+                                column.empty() ? describe(object) : "column " + qualified + "." + column}});
+  }
+
+  const std::set<std::string>& ignored_;
+  std::set<Key> created_;
+  std::map<Key, Removal> gone_;
+  Redefinitions redefined_;
+};
+
+}  // namespace
+
+std::string trigger_name(const std::string& table, const std::string& trigger) { return trigger + " on " + table; }
+
+Result<PlanRemovals> removals_of(std::span<const PlannedStep> steps, const std::set<std::string>& ignored) {
+  PlanRemovals plan;
+  NameTracker names(ignored);
+  for (const PlannedStep& step : steps) {
+    for (std::size_t i = 0; i < step.statements.size(); ++i) {
+      const Statement& statement = step.statements[i];
+      plan.shapes.insert(shape_of(statement.text));
+      const std::string definition = step.analyses[i].actions.size() == 1 ? statement.text : "";
+      for (const Action* action : in_order(step.analyses[i])) {
+        if (const std::string why = why_uncheckable(*action, statement.text); !why.empty()) {
+          return failure(ErrorCode::kFailedPrecondition, "USAGE_UNCHECKABLE",
+                         at(step.file, statement.place) + ": --unused-for cannot tell what this statement removes: " +
+                             why + ", or apply migration " + step.step.id.value + " with --unused-for 0",
+                         {{"id", step.step.id.value}, {"file", step.file}});
+        }
+        names.apply(*action, definition);
+      }
+    }
+    if (auto removals = names.end_step(); !removals.empty()) {
+      plan.steps.push_back({step.step.id, step.name, std::move(removals), names.redefined()});
+    }
+  }
+  return plan;
+}
+
+}  // namespace syzygy::workload
