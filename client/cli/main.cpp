@@ -54,6 +54,7 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
   if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
   if (s.command == "history") return s.subcommand.empty();
   if (s.command == "presence") return s.subcommand.empty() || s.subcommand == "list";
+  if (s.command == "workload") return true;
   if (s.command == "target") return s.subcommand == "list";
   return kAlways.contains(s.command);
 }

@@ -33,6 +33,7 @@ int run_command(const Context& context, const StatusArgs& args);
 int run_command(const Context& context, const TargetArgs& args);
 int run_command(const Context& context, const HistoryArgs& args);
 int run_command(const Context& context, const GuardArgs& args);
+int run_command(const Context& context, const WorkloadArgs& args);
 int run_command(const Context& context, const SeverArgs& args);
 int run_command(const Context& context, const LeaveArgs& args);
 int run_command(const Context& context, const ResolveArgs& args);

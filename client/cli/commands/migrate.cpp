@@ -18,6 +18,7 @@
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "client/cli/run/usage_veto.h"
 
 namespace syzygy::cli {
 namespace {
@@ -34,7 +35,9 @@ bool is_prefix_of(const Plan& part, Plan whole) {
 class NativeRunner : public Runner {
  public:
   NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations)
-      : context_(context), args_(args), migrations_(std::move(migrations)) {}
+      : context_(context), args_(args), migrations_(std::move(migrations)), veto_(context, args.unused_for) {}
+
+  UsageVeto& veto() { return veto_; }
 
   void attach(Session& session) { session_ = &session; }
 
@@ -60,6 +63,9 @@ class NativeRunner : public Runner {
         !current && current.error().reason == "PLAN_AMBIGUOUS" && current.error().metadata.contains("depends_on");
     needed_first_ = ambiguous ? current.error().metadata.at("depends_on") : "";
     if (!current) return std::unexpected(current.error());
+    if (auto watched = veto_.watch(current->plan.steps, current->snapshot); !watched) {
+      return std::unexpected(watched.error());
+    }
     first_deployment_ = is_first_deployment(current->plan);
     count_done(cause, *current);
     if (const std::string why = why_everything(context_.settings, current->plan);
@@ -139,6 +145,7 @@ class NativeRunner : public Runner {
 
   std::optional<Error> joined() override { return named_ ? std::nullopt : bind(migrations_.target()); }
   [[nodiscard]] std::optional<Error> barred() const override { return barred_; }
+  bool withdraws() override { return veto_.withdraws(); }
 
   Claimed claim(const happening::Elected& elected) override {
     Claimed claimed;
@@ -195,6 +202,7 @@ class NativeRunner : public Runner {
     // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
     auto again = migrations_.plan(complete.snapshot, CommandFlags{});  // an error goes to the daemon
     if (!again) return decline("could not recompute the plan: " + again.error().message);
+    if (auto watched = veto_.watch(again->steps, complete.snapshot); !watched) return decline(watched.error().message);
     first_deployment_ = is_first_deployment(*again);
     const bool pending = first_deployment_ ? plan == again->plan : is_prefix_of(plan, again->plan);
     steps_ = std::move(again->steps);
@@ -228,8 +236,10 @@ class NativeRunner : public Runner {
       report(plan.steps[index].id.value, index, progress);
     };
     const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
-    const migration::RunSummary summary = migration::apply_steps(migrations_.target(), request, observer, stop.token());
+    VetoedTarget target(migrations_.target(), veto_);
+    const migration::RunSummary summary = migration::apply_steps(target, request, observer, stop.token());
     const Stopping at{info, plan, summary.index, stop};
+    if (target.refusal()) return held(at, *target.refusal());
     return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
   }
 
@@ -378,6 +388,15 @@ class NativeRunner : public Runner {
     return RunLost{unsettled_text(at.step(), why), std::nullopt};
   }
 
+  // Fails the round instead of leaving it, because the next applier might not check.
+  RunEnd held(const Stopping& at, const std::string& why) {
+    ended_by_itself(at.info);
+    RunReported report = failed(at, "step " + at.step() + " was held by --unused-for, and was not run");
+    report.local_message = why;
+    report.exit_code = kExitGate;
+    return report;
+  }
+
   // `hint` is only printed here: the daemon redacts a message that it does not know.
   static RunReported failed(const Stopping& at, std::string message, const std::string& hint = {}) {
     RunReported report;
@@ -414,6 +433,7 @@ class NativeRunner : public Runner {
   const Context& context_;
   const MigrateArgs& args_;
   Migrations migrations_;
+  UsageVeto veto_;
   Session* session_ = nullptr;
   int holder_reported_ = 0;
   bool blocked_ = false;  // the last progress was kBlocked
@@ -444,6 +464,28 @@ void suggest_waiting_round(const Context& context, Client& client, NativeRunner&
   if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
 }
 
+// One session, from the join to its end. `first` is what was pending at the last read.
+Ended take_part(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner,
+                const Result<Pending>& first, BootTime started) {
+  const Settings& s = context.settings;
+  SessionOptions options = session_options(s);
+  if (first && first->plan) options.timeout -= std::min(options.timeout, BootClock::now() - started);
+  options.accepts_prefix = runner.accepts_prefix();
+  options.pre_deploy = s.pre_deploy;
+  options.read_pending = [&](ReadCause cause) -> Result<Pending> {
+    if (cause == ReadCause::kFirst) return first;
+    return runner.read_pending(cause);
+  };
+  options.look = [&](const v1::Plan& plan) { return runner.look(plan); };
+  // If a signal interrupted the read, its error says more than that the session was stopped.
+  Session session(client, std::move(options), first ? &context.stop : nullptr);
+  runner.attach(session);
+  Ended ended = drive(session, runner, context);
+  suggest_waiting_round(context, *client, runner, ended);
+  runner.explain(ended);
+  return ended;
+}
+
 int require_settings(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
   if (s.local) return require_project(context);
@@ -470,6 +512,7 @@ int run_command(const Context& context, const MigrateArgs& args) {
                 "--pre-deploy and --post-deploy are mutually exclusive; omit both to apply all pending migrations");
   }
   if (const int code = require_settings(context, args)) return code;
+  if (const std::string why = unused_for_refusal(s, args); !why.empty()) return fail(context, kExitUsage, why);
   auto opened = Migrations::open(context, args.plan_only ? Reach::kOnce : Reach::kPatiently);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   if (!args.plan_only) end_on_signal(false);
@@ -486,22 +529,13 @@ int run_command(const Context& context, const MigrateArgs& args) {
   NativeRunner runner(context, args, std::move(*opened));
   // Read ahead of the session, whose options depend on the plan.
   const BootTime started = BootClock::now();
-  const Result<Pending> first = runner.read_pending(ReadCause::kFirst);
-  SessionOptions options = session_options(s);
-  if (first && first->plan) options.timeout -= std::min(options.timeout, BootClock::now() - started);
-  options.accepts_prefix = runner.accepts_prefix();
-  options.pre_deploy = s.pre_deploy;
-  options.read_pending = [&](ReadCause cause) -> Result<Pending> {
-    if (cause == ReadCause::kFirst) return first;
-    return runner.read_pending(cause);
-  };
-  options.look = [&](const v1::Plan& plan) { return runner.look(plan); };
-  // If a signal interrupted the read, its error says more than that the session was stopped.
-  Session session(client, std::move(options), first ? &context.stop : nullptr);
-  runner.attach(session);
-  Ended ended = drive(session, runner, context);
-  suggest_waiting_round(context, *client, runner, ended);
-  runner.explain(ended);
+  Result<Pending> first = runner.read_pending(ReadCause::kFirst);
+  const auto reread = [&] { first = runner.read_pending(ReadCause::kRegular); };
+  Ended ended;
+  do {
+    if (auto held = runner.veto().await(started + s.timeout, reread)) return finish(*held, context.reporter, s);
+    ended = take_part(context, client, runner, first, started);
+  } while (ended.outcome == "left" && runner.veto().withdrew());
   runner.await_replicas(ended);
   return finish(ended, context.reporter, s);
 }

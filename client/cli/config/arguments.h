@@ -21,6 +21,7 @@ struct MigrateArgs {
   bool break_glass = false;
   bool attest_stopped = false;
   bool ignore_gate = false;
+  Duration unused_for{0};  // 0: no check
   // What the command line has, as opposed to the environment and syzygy.toml.
   bool local_given = false;
   bool coordination_given = false;
@@ -107,6 +108,8 @@ struct GuardArgs {
   bool print_only = false;
 };
 
+struct WorkloadArgs {};
+
 struct SeverArgs {
   std::string round;
 };
@@ -182,9 +185,9 @@ struct CheckArgs {
 };
 
 // The alternative identifies the command.
-using Arguments =
-    std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs, PresenceArgs,
-                 SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, SeverArgs, LeaveArgs, ResolveArgs,
-                 DoctorArgs, AuditArgs, LintArgs, ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
+using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
+                               PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
+                               SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, ExplainArgs,
+                               PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
 
 }  // namespace syzygy::cli

@@ -96,7 +96,7 @@ inline constexpr const char* kExitCodesHelp =
     R"(Exit codes: 0 applied (by this or another party), nothing to do, or vote recorded; 2 usage; 65 invalid migrations or plan;
 66 database unreachable or refusing, nothing applied; 69 daemon unreachable; 75 a limit was reached, try again; 77 permission denied;
 80 a migration failed; 81 timed out waiting for the quorum; 82 the parties disagree; 83 aborted; 84 outcome unknown;
-85 timed out while another party is applying; 86 timed out at the release gate; 128+n interrupted by signal n.)";
+85 timed out while another party is applying; 86 timed out at the release gate or --unused-for; 128+n interrupted by signal n.)";
 
 // `s` outlives the parsing.
 void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...

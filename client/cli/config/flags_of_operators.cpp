@@ -138,6 +138,27 @@ void declare_guard(CLI::App& app, Commands& commands, Settings& s) {
   add_actor(*remove_flags, s);
 }
 
+void declare_workload(CLI::App& app, Commands& commands, Settings& s) {
+  commands.arguments_of<WorkloadArgs>("workload");
+  CLI::App* workload =
+      add_command(commands, app, "workload", "Export the statements that the application runs, for syzygy verify")
+          .first;
+  workload->require_subcommand(1);
+  auto [sub, flags] = add_command(commands, *workload, "export",
+                                  "Print the statements in pg_stat_statements as JSON, without literals or comments");
+  add_database(*flags, s);
+  {
+    const Flags::Group database(*flags, "Database");
+    flags->each("--replica", s.replicas, "A standby of --database, whose statements are added; repeatable")
+        ->type_name("URL");
+  }
+  const std::string example = R"(Example:
+  syzygy workload export --database postgresql://monitor@db/orders --replica postgresql://monitor@db-2/orders > workload.json)";
+  workload->footer(example);
+  sub->footer(example +
+              "\n\nIt only reads. Exit codes: 0 exported; 2 usage; 66 a server or its statistics cannot be read.");
+}
+
 void declare_sever(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<SeverArgs>("sever");
   auto [sub, flags] =
@@ -220,6 +241,7 @@ void declare_operators(CLI::App& app, Commands& commands, Settings& s) {
   declare_target(app, commands, s);
   declare_history(app, commands, s);
   declare_guard(app, commands, s);
+  declare_workload(app, commands, s);
   declare_sever(app, commands, s);
   declare_leave(app, commands, s);
   declare_resolve(app, commands, s);

@@ -18,6 +18,12 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   add_daemon(*flags, s);
   add_output(*flags, s);
   add_vote(*flags, s);
+  {
+    const Flags::Group gate(*flags, "Release gate");
+    flags->duration("--unused-for", args.unused_for,
+                    "Hold a drop or rename until pg_stat_statements has shown no use of the object for this long, on "
+                    "the primary and every --replica. The wait counts towards --timeout [0: no check]");
+  }
   add_deployment(*flags, s);
   add_stages(*flags, s);
   flags->yes("--plan", args.plan_only, "Print the plan (order, stages, hash) without applying it");

@@ -101,10 +101,12 @@ struct RoundLoop {
   v1::Cause cause;  // the last one seen for this round
   std::optional<BootTime> cause_since = {};
   Token reported_under = {};
+  bool gathering = false;
 
   void show(const happening::View& view, const RoundId& round_id) {
     if (view == nullptr) return;
     const v1::Round* round = find_round(*view, round_id);
+    gathering = round != nullptr && round->state() == v1::ROUND_STATE_GATHERING;
     if (round == nullptr || round->has_outcome() || round->state() == v1::ROUND_STATE_DISSOLVED ||
         round->state() == v1::ROUND_STATE_EXPIRED)
       return;  // the final line reports the outcome
@@ -462,6 +464,10 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
     reporter.tick();
     loop.say_cause();
     if (happened) std::visit([&](const auto& h) { loop.on(h); }, *happened);
+    if (!loop.ended && loop.gathering && runner.withdraws()) {
+      loop.gathering = false;
+      static_cast<void>(session.leave("a migration is held by --unused-for", false, std::nullopt));
+    }
   }
   reporter.now("");
   session.close();

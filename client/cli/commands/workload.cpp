@@ -1,0 +1,48 @@
+// syzygy workload export: prints the statements that the application runs, for syzygy verify.
+#include <fmt/format.h>
+
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/migrations.h"
+#include "workload/export.h"
+
+namespace syzygy::cli {
+
+int run_command(const Context& context, const WorkloadArgs&) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.database, "--database", "postgresql://monitor@db/orders")) return code;
+  if (dialect_of(s.database) == Dialect::kSqlite) {
+    return fail(context, kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
+  }
+  const auto failed = [&](const Error& error) {
+    return fail(context, context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase,
+                error.message);
+  };
+  const migration::TargetOptions options = target_options(context);
+  const auto target = migration::open_target(s.database, options);  // also checks that the replicas follow it
+  if (!target) return failed(target.error());
+  auto exported = workload::export_workload(s.database, options);
+  if (!exported) return failed(exported.error());
+  const auto snapshot = (*target)->snapshot();
+  if (!snapshot) return failed(snapshot.error());
+
+  workload::Workload& found = exported->workload;
+  for (const AppliedStep& step : migration::applied_steps(*snapshot)) found.applied.push_back(step.id.value);
+  found.history_known = !found.applied.empty();
+  fmt::print("{}", workload::workload_json(found));
+
+  context.reporter.say(
+      fmt::format("exported {} statements; left out {} utility statements, and withheld {} that cannot "
+                  "be prepared or scrubbed",
+                  found.statements.size(), found.utility, found.withheld));
+  if (!exported->unnamed_replicas.empty()) {
+    context.reporter.warn(exported->unnamed_replicas + ", so statements may be missing; pass --replica for each");
+  }
+  if (!found.history_known) {
+    context.reporter.warn("the database has no Syzygy history for application " + s.application +
+                          "; check --app, or pass --from or --schema to syzygy verify");
+  }
+  return kExitOk;
+}
+
+}  // namespace syzygy::cli

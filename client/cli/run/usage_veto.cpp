@@ -1,0 +1,144 @@
+#include "client/cli/run/usage_veto.h"
+
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/usage_report.h"
+#include "client/cli/run/migrations.h"
+#include "db/pacing.h"
+#include "migration/sql/lexer.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kVetoTurn{100};
+constexpr Duration kVetoRereadEvery{5'000};
+
+// Syzygy reads them itself, so they would never be unused.
+std::set<std::string> foreign_history_tables(const migration::Snapshot& snapshot) {
+  std::set<std::string> names;
+  for (const migration::ForeignHistory& history : snapshot.foreign) {
+    Lexer lexer(Dialect::kPostgres, history.table);
+    Lexeme last;
+    while (const auto token = lexer.next_visible()) last = *token;
+    names.insert(name_of(Dialect::kPostgres, last));
+  }
+  return names;
+}
+
+}  // namespace
+
+std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args) {
+  if (args.unused_for.count() == 0 || args.plan_only) return "";
+  const char* why = dialect_of(settings.database) == Dialect::kSqlite ? "needs PostgreSQL's pg_stat_statements"
+                    : args.break_glass                                ? "is not checked in a run without the daemon"
+                                                                      : nullptr;
+  return why == nullptr ? "" : std::string("--unused-for ") + why + "; pass --unused-for 0 to apply without the check";
+}
+
+Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot) {
+  if (window_.count() == 0) return {};
+  auto plan = workload::removals_of(pending, foreign_history_tables(snapshot));
+  if (!plan) return std::unexpected(plan.error());
+  if (monitor_ == nullptr) {
+    if (plan->steps.empty()) return {};
+    const Settings& s = context_.settings;
+    auto started = workload::UsageMonitor::start(s.database, target_options(context_), window_);
+    if (!started) return std::unexpected(started.error());
+    monitor_ = std::move(*started);
+    activity_.emplace(s);
+    if (window_ >= s.timeout) {
+      context_.reporter.warn("--timeout " + duration_text(s.timeout) + " is not longer than --unused-for " +
+                             duration_text(window_) + ", so this run cannot apply the plan: each run watches anew");
+    }
+  }
+  monitor_->watch(std::move(*plan));
+  return {};
+}
+
+std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& id, BootTime deadline,
+                                                  const std::stop_token& stop, const std::function<void()>& reread) {
+  BootTime reread_at = BootClock::now() + kVetoRereadEvery;
+  std::set<std::string> explained;
+  auto held = monitor_->held(id);
+  for (; held; held = monitor_->held(id)) {
+    activity_->hold(hold_activity(*held, window_));
+    if (BootClock::now() >= deadline) break;
+    const std::string line = hold_line(*held, window_);
+    if (held->verdict.obstacles.empty() || !explained.insert(line).second) {
+      context_.reporter.now(line);
+    } else {
+      context_.reporter.say(hold_details(*held, window_));
+    }
+    context_.reporter.tick();
+    if (!migration::pause(kVetoTurn, stop)) break;
+    if (reread && BootClock::now() >= reread_at) {
+      reread();
+      reread_at = BootClock::now() + kVetoRereadEvery;
+    }
+  }
+  context_.reporter.now("");
+  if (!held) activity_->release_hold();
+  return held;
+}
+
+std::string UsageVeto::timeout_text(const workload::HeldStep& held) const {
+  return "timed out after " + duration_text(context_.settings.timeout) + ": " + hold_details(held, window_) + "\n" +
+         hold_hint(held);
+}
+
+std::optional<Ended> UsageVeto::await(BootTime deadline, const std::function<void()>& reread) {
+  const bool rejoins = std::exchange(withdrew_, false);
+  if (monitor_ == nullptr || (!rejoins && !monitor_->held())) return std::nullopt;
+  const auto held = wait(std::nullopt, deadline, context_.quit, reread);
+  if (!held) {
+    reread();
+    return std::nullopt;
+  }
+  Ended ended;
+  const int signal = context_.stop.signal();
+  ended.exit_code = signal != 0 ? kExitSignalBase + signal : kExitGate;
+  ended.outcome = signal != 0 ? "left" : "timeout";
+  ended.message = signal != 0 ? "interrupted while --unused-for held the plan" : timeout_text(*held);
+  return ended;
+}
+
+bool UsageVeto::withdraws() {
+  if (monitor_ == nullptr || withdrew_ || !monitor_->held()) return false;
+  context_.reporter.say("leaving the round until --unused-for allows the plan again");
+  withdrew_ = true;
+  return true;
+}
+
+migration::ApplyResult VetoedTarget::apply_step(const migration::RunInfo& run, const PlannedStep& step,
+                                                const migration::ApplyOptions& options,
+                                                const migration::OnProgress& progress, std::stop_token stop) {
+  const StepId& id = step.step.id;
+  workload::UsageMonitor* const monitor = veto_.monitor_.get();
+  if (monitor == nullptr || !monitor->watches(id)) return target_.apply_step(run, step, options, progress, stop);
+  const BootTime deadline = BootClock::now() + veto_.context_.settings.timeout;
+  while (monitor->refresh(stop)) {
+    if (const auto held = veto_.wait(id, deadline, stop, {})) {
+      if (!stop.stop_requested()) refusal_ = veto_.timeout_text(*held);
+      break;
+    }
+    // Outside a transaction, a cancelled step could be left half done.
+    if (!step.step.atomic) return target_.apply_step(run, step, options, progress, stop);
+    // The step may wait for minutes for a lock, and its holder may be a statement that uses the object.
+    std::stop_source cancel;
+    const std::stop_callback forward(stop, [&] { cancel.request_stop(); });
+    const std::jthread watcher([&](const std::stop_token& over) {
+      while (migration::pause(kVetoTurn, over)) {
+        if (monitor->held(id)) cancel.request_stop();
+      }
+    });
+    migration::ApplyResult result = target_.apply_step(run, step, options, progress, cancel.get_token());
+    if (!std::holds_alternative<migration::Cancelled>(result) || stop.stop_requested()) return result;
+  }
+  return migration::Cancelled{};
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,81 @@
+// usage_veto.h - migrate --unused-for: keeps a drop or rename from running while the object is in use.
+//
+// The veto acts at three points. The process joins its round only once every removal of the plan is unused, and leaves
+// the round again if that changes while it is gathering; a quorum that needs this party therefore waits, whichever
+// party would apply. The applier checks once more before each such step, and cancels a transactional one if use appears
+// before it commits. Belongs to one thread. With a window of 0, nothing here has any effect.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "applier/target.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/run/activity_reporter.h"
+#include "client/cli/run/driver.h"
+#include "workload/monitor.h"
+
+namespace syzygy::cli {
+
+// Why --unused-for cannot protect this kind of run; empty if it can, or was not requested.
+std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args);
+
+class UsageVeto {
+ public:
+  UsageVeto(const Context& context, Duration window) : context_(context), window_(window) {}
+
+  // Call with the pending steps whenever they are read. Sampling starts with the first removal. Errors: those of
+  // removals_of() and UsageMonitor::start().
+  Result<void> watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot);
+
+  // Waits until no step is held. `reread` must read the pending steps again, because another party may apply them
+  // meanwhile. Returns the end of the process if the deadline or a signal comes first.
+  std::optional<Ended> await(BootTime deadline, const std::function<void()>& reread);
+
+  // As Runner::withdraws(). withdrew() is then true until the next await().
+  bool withdraws();
+  [[nodiscard]] bool withdrew() const { return withdrew_; }
+
+ private:
+  friend class VetoedTarget;
+
+  // Waits while `id`, or any step, is held, and shows why. Returns what still holds at the deadline or at `stop`.
+  std::optional<workload::HeldStep> wait(const std::optional<StepId>& id, BootTime deadline,
+                                         const std::stop_token& stop, const std::function<void()>& reread);
+  [[nodiscard]] std::string timeout_text(const workload::HeldStep& held) const;
+
+  const Context& context_;
+  Duration window_;
+  std::unique_ptr<workload::UsageMonitor> monitor_;
+  std::optional<ActivityReporter> activity_;
+  bool withdrew_ = false;
+};
+
+// A target on which a step runs only while the veto allows it. A held step waits for at most --timeout, and its result
+// is then Cancelled.
+class VetoedTarget final : public migration::StepTarget {
+ public:
+  VetoedTarget(migration::StepTarget& target, UsageVeto& veto) : target_(target), veto_(veto) {}
+
+  migration::ApplyResult apply_step(const migration::RunInfo& run, const PlannedStep& step,
+                                    const migration::ApplyOptions& options, const migration::OnProgress& progress,
+                                    std::stop_token stop) override;
+  migration::SettleResult settle(const migration::RunInfo& run, const Step& step, Duration wait_max,
+                                 const migration::OnProgress& progress, std::stop_token stop) override {
+    return target_.settle(run, step, wait_max, progress, std::move(stop));
+  }
+
+  // The message, if the veto has ended the run.
+  [[nodiscard]] const std::optional<std::string>& refusal() const { return refusal_; }
+
+ private:
+  migration::StepTarget& target_;
+  UsageVeto& veto_;
+  std::optional<std::string> refusal_;
+};
+
+}  // namespace syzygy::cli
