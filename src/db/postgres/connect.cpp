@@ -175,10 +175,11 @@ NotConnected read_verbose(std::string_view said) {
   return read;
 }
 
-Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout) {
-  auto read = address::read_postgres(url, {.flag = "--database", .reason = "DATABASE_URL_INVALID"});
+Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout, std::string_view flag) {
+  auto read = address::read_postgres(url, {.flag = flag, .reason = "DATABASE_URL_INVALID"});
   if (!read) return std::unexpected(read.error());
   PostgresAddress address;
+  address.flag = flag;
   address.timeout = connect_timeout;
   if (const std::string* given = find(read->keywords, "connect_timeout"); given != nullptr) {
     address.timeout = std::chrono::seconds(std::max(0, std::atoi(given->c_str())));  // 0: for ever, as libpq has it
@@ -264,14 +265,14 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   if (why.no_password) {
     error.message += " Run that command in a shell: it must print only the password, and exit 0.";
   } else if (why.state.starts_with("28") && !address.password_command.empty()) {
-    error.message += " Check the user in --database and the output of --password-command.";
+    error.message += " Check the user in " + address.flag + " and the output of --password-command.";
   } else if (why.state.starts_with("28")) {
-    error.message +=
-        " Check the user and password in --database. Special characters must be percent-encoded, such as %40 for @.";
+    error.message += " Check the user and password in " + address.flag +
+                     ". Special characters must be percent-encoded, such as %40 for @.";
   } else if (why.state == "3D000") {
-    error.message += " Check the database name in --database, or create the database.";
+    error.message += " Check the database name in " + address.flag + ", or create the database.";
   } else if (!soon || why.state.empty()) {
-    error.message += " Check the URL in --database, and whether psql can connect to it.";
+    error.message += " Check the URL in " + address.flag + ", and whether psql can connect to it.";
   }
   error.metadata = {{"database", address.place}};
   if (soon) error.retry_after = kLookAgain;

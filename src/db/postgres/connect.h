@@ -32,8 +32,10 @@ struct PostgresAddress {
   std::string place;                 // "PostgreSQL orders at db:5432", for messages
   Duration timeout{10'000};          // for connecting to each server
   std::string password_command;      // see TargetOptions
+  std::string flag = "--database";   // that gave the URL, for messages
 };
-Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout);
+Result<PostgresAddress> read_postgres_url(const std::string& url, Duration connect_timeout,
+                                          std::string_view flag = "--database");
 
 struct NotConnected {
   std::string words;         // libpq's or the server's, on one line, without secrets

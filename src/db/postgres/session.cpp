@@ -295,6 +295,7 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   if (exchange.error) return;  // the first one is the cause
   exchange.error = {kind_of(state), one_line(address::without(server_message(result), secrets_)), state,
                     line_in(words)};
+  exchange.replies.primary = one_line(address::without(field(result, PG_DIAG_MESSAGE_PRIMARY), secrets_));
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
   const std::size_t context = exchange.error->words.rfind("CONTEXT: ");
   if (context != std::string::npos) {
@@ -324,6 +325,7 @@ void PostgresSession::take_one(PGresult* result, Exchange& exchange) {
     default:
       break;
   }
+  if (replies.on_result) replies.on_result(result);
   const bool keeps = replies.done >= replies.rows_from;
   if (keeps) append_rows(result, exchange.rows);
   if (status == PGRES_SINGLE_TUPLE) return;
@@ -409,6 +411,28 @@ Sql<void> PostgresSession::run(std::string_view sql, const LongWait& wait) {
   };
   Replies replies{.rows_from = 1};
   return exchange(send, replies, &wait);
+}
+
+Sql<void> PostgresSession::prepare(const char* name, const std::string& sql, const std::vector<std::uint32_t>& types,
+                                   Replies& replies) {
+  const auto send = [&] {
+    return PQsendPrepare(connection_.get(), name, sql.c_str(), static_cast<int>(types.size()), types.data());
+  };
+  return exchange(send, replies, nullptr);
+}
+
+Sql<StatementDescription> PostgresSession::describe(const char* name) {
+  StatementDescription description;
+  Replies replies;
+  replies.on_result = [&](const PGresult* result) {
+    for (int i = 0; i < PQnparams(result); ++i) description.parameters.push_back(PQparamtype(result, i));
+    for (int i = 0; i < PQnfields(result); ++i) {
+      description.columns.push_back({PQfname(result, i), PQftype(result, i), PQfmod(result, i), PQftable(result, i)});
+    }
+  };
+  const auto send = [&] { return PQsendDescribePrepared(connection_.get(), name); };
+  if (auto done = exchange(send, replies, nullptr); !done) return std::unexpected(std::move(done.error()));
+  return description;
 }
 
 }  // namespace syzygy::migration

@@ -58,6 +58,20 @@ struct Replies {
   std::size_t position = 0;     // of the error, in characters of the message from 1; 0: none
   std::string context = {};     // of the error: the end of its message that names the calling functions
   bool warned = false;          // the server sent a WARNING
+  std::string primary = {};     // of the error: its message without severity, detail or hint
+  std::function<void(const pg_result*)> on_result = {};  // sees each result other than an error
+};
+
+// What the server has inferred about a prepared statement. Types and tables are OIDs.
+struct StatementDescription {
+  struct Column {
+    std::string name;
+    std::uint32_t type = 0;
+    int modifier = -1;
+    std::uint32_t table = 0;  // 0: it is computed
+  };
+  std::vector<std::uint32_t> parameters;
+  std::vector<Column> columns;
 };
 
 class PostgresSession {
@@ -74,6 +88,10 @@ class PostgresSession {
   Sql<Rows> one(std::string_view sql, const std::vector<std::string>& params);
   // The same for a statement that may take long. Its rows are discarded.
   Sql<void> run(std::string_view sql, const LongWait& wait);
+  // Parses and analyses exactly one statement, and does not run it. A type of 0 is inferred.
+  Sql<void> prepare(const char* name, const std::string& sql, const std::vector<std::uint32_t>& types,
+                    Replies& replies);
+  Sql<StatementDescription> describe(const char* name);
 
   // Whether the server has closed this idle session. Costs no round trip.
   [[nodiscard]] bool closed();
