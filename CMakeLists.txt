@@ -9,7 +9,7 @@ include(cmake/libraries.cmake)
 foreach(folder IN ITEMS
     src/base src/access src/address src/round src/store src/engine proto src/api src/notify
     src/transport/listen src/transport/wire src/transport/grpc src/transport/http src/migration src/db src/history src/applier
-    src/workload
+    src/workload src/verify
     daemon client/cpp client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

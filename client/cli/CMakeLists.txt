@@ -16,11 +16,12 @@ syzygy_library(syzygy_cli
   output/daemon_text.cpp output/suggested_command.cpp
   run/activity_outbox.cpp run/activity_reporter.cpp run/client_options.cpp output/activity_report.cpp
   commands/workload.cpp output/usage_report.cpp run/usage_veto.cpp
+  commands/verify.cpp lint/report.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)
-target_link_libraries(syzygy_cli PUBLIC syzygy_workload)
+target_link_libraries(syzygy_cli PUBLIC syzygy_workload syzygy_verify)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli)

@@ -48,8 +48,8 @@ int columns() {
 bool only_shows(const syzygy::cli::Invocation& invocation) {
   using namespace syzygy::cli;
   const Settings& s = invocation.settings;
-  static const std::set<std::string> kAlways{"status", "audit", "doctor", "lint",       "explain",
-                                             "split",  "plan",  "check",  "can-deploy", "list"};
+  static const std::set<std::string> kAlways{"status", "audit", "doctor",     "lint", "explain", "split",
+                                             "plan",   "check", "can-deploy", "list", "verify"};
   if (const auto* args = std::get_if<MigrateArgs>(&invocation.arguments)) return args->plan_only;
   if (const auto* args = std::get_if<GuardArgs>(&invocation.arguments)) return s.subcommand.empty() || args->print_only;
   if (s.command == "history") return s.subcommand.empty();

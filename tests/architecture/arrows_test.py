@@ -1,7 +1,7 @@
 """No #include goes against the arrows, and src/round stays pure: no clock, random number, thread, Asio, input or output.
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
-base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- client/cli
+base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- verify <- client/cli
 access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
@@ -27,13 +27,27 @@ MAY_INCLUDE = {
     "src/history": {"history", "db", "migration", "base"},
     "src/applier": {"applier", "history", "db", "migration", "address", "base"},
     "src/workload": {"workload", "db", "migration", "base"},
+    "src/verify": {"verify", "workload", "db", "migration", "base"},
     "src/engine": {"engine", "round", "store", "base"},
     "src/api": {"api", "access", "engine", "round", "base"},
     "src/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
     "src/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},
-    "client/cli": {"client/cli", "client/cpp", "access", "applier", "workload", "history", "db", "migration", "address", "base", "syzygy"},
+    "client/cli": {
+        "client/cli",
+        "client/cpp",
+        "access",
+        "applier",
+        "workload",
+        "verify",
+        "history",
+        "db",
+        "migration",
+        "address",
+        "base",
+        "syzygy",
+    },
 }
 
 # What has no place in the heart. The standard headers are those that come with a clock, a thread, or a way out.
@@ -83,7 +97,18 @@ def against_the_arrows(path: str, text: str) -> list[str]:
 
 # What each program is linked from. Two types of one name in it are one type to the linker, which takes the destructor of either.
 PROGRAMS = {
-    "syzygy": ("src/base", "src/access", "src/address", "src/migration", "src/db", "src/history", "src/applier", "src/workload", "client"),
+    "syzygy": (
+        "src/base",
+        "src/access",
+        "src/address",
+        "src/migration",
+        "src/db",
+        "src/history",
+        "src/applier",
+        "src/workload",
+        "src/verify",
+        "client",
+    ),
     "syzygyd": (
         "src/base",
         "src/access",
@@ -181,6 +206,7 @@ class Arrows(unittest.TestCase):
             ("src/migration/rules/linter.cpp", '#include "db/driver.h"'),
             ("src/db/postgres/driver.cpp", '#include "history/ledger.h"'),
             ("src/history/ledger.cpp", '#include "applier/target.h"'),
+            ("src/workload/workload.cpp", '#include "verify/verify.h"'),
             ("client/cpp/session.cpp", '#include "migration/plan/plan.h"'),
             ("client/cli/main.cpp", '#include "round/round.h"'),
             ("daemon/main.cpp", '#include "client/cpp/client.h"'),

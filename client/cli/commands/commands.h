@@ -45,6 +45,7 @@ int run_command(const Context& context, const LintArgs& args);
 int run_command(const Context& context, const SplitArgs& args);
 int run_command(const Context& context, const PlanArgs& args);
 int run_command(const Context& context, const CheckArgs& args);
+int run_command(const Context& context, const VerifyArgs& args);
 int run_command(const Context& context, const ExplainArgs& args);
 int run_command(const Context& context, const DoctorArgs& args);
 int run_command(const Context& context, const AuditArgs& args);

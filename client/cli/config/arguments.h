@@ -157,6 +157,16 @@ struct LintArgs {
   std::vector<std::string> severity;  // RULE=LEVEL
 };
 
+struct VerifyArgs {
+  std::string workload;
+  std::string scratch;
+  std::string from;
+  std::string schema;
+  std::string baseline;
+  std::string write_baseline;
+  bool warnings_as_errors = false;
+};
+
 struct ExplainArgs {
   std::string rule;
 };
@@ -187,7 +197,7 @@ struct CheckArgs {
 // The alternative identifies the command.
 using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
                                PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
-                               SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, ExplainArgs,
-                               PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
+                               SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs,
+                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
 
 }  // namespace syzygy::cli

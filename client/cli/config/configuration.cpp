@@ -238,7 +238,8 @@ std::string read_tables(const toml::table& file, Settings& settings) {
 std::optional<std::vector<std::string>> configured(const toml::table& file, const std::string& command,
                                                    const std::string& key) {
   const toml::node* node = find(file, command, key);
-  if (node == nullptr || (key == "severity" && node->is_table())) return std::nullopt;  // [lint.severity]
+  // [lint.severity] and [workload] are tables with the name of a flag.
+  if (node == nullptr || ((key == "severity" || key == "workload") && node->is_table())) return std::nullopt;
   return text_of(*node);
 }
 

@@ -1,8 +1,15 @@
-// Commands that analyse migration files and need no daemon: lint, explain, plan, split, check.
+// Commands that analyse migration files and need no daemon: lint, verify, explain, plan, split, check.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
 namespace {
+
+void add_findings_output(Flags& flags, Settings& s) {
+  flags
+      .one_of("--output", s.output, "text, json, sarif, github, gitlab or junit",
+              {"text", "json", "sarif", "github", "gitlab", "junit"})
+      ->capture_default_str();
+}
 
 void declare_lint(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<LintArgs>("lint");
@@ -24,14 +31,37 @@ void declare_lint(CLI::App& app, Commands& commands, Settings& s) {
              "Assume that all migrations run before the deployment, as with other tools");
   add_dialect(*flags, s);
   flags->number("--server-version", args.server_version, "PostgreSQL's major version [that of --database, else 15]");
-  flags
-      ->one_of("--output", s.output, "text, json, sarif, github, gitlab or junit",
-               {"text", "json", "sarif", "github", "gitlab", "junit"})
-      ->capture_default_str();
+  add_findings_output(*flags, s);
   sub->footer(R"(Example:
   syzygy lint migrations/ --since origin/main
 
 Exit codes: 0 clean, 1 findings, 2 usage or other error.)");
+}
+
+void declare_verify(CLI::App& app, Commands& commands, Settings& s) {
+  auto& args = commands.arguments_of<VerifyArgs>("verify");
+  auto [sub, flags] =
+      add_command(commands, app, "verify", "Check the application's real queries against the pending migrations");
+  flags->text("--workload", args.workload, "The file that syzygy workload export wrote, or a .sql file of queries");
+  flags->text("--scratch", args.scratch,
+              "URL of a superuser on a disposable PostgreSQL server, for a temporary database");
+  flags->command("--password-command", s.password_command,
+                 "Shell command that prints the password for --scratch. Not read from syzygy.toml");
+  flags->text("--from", args.from, "The last applied migration; zero if there is none [the workload's history]");
+  flags->text("--schema", args.schema,
+              "Build the current schema from this output of pg_dump --schema-only, not from the migrations");
+  add_directory(*flags, s);
+  add_stages(*flags, s);
+  flags->text("--baseline", args.baseline, "Ignore the findings listed in this file");
+  flags->text("--write-baseline", args.write_baseline, "Write all findings to this file, and exit 0");
+  flags->yes("--warnings-as-errors", args.warnings_as_errors, "Exit 1 for warnings too");
+  add_findings_output(*flags, s);
+  sub->footer(R"(Examples:
+  syzygy verify --dir migrations --workload workload.json --scratch postgresql://postgres@localhost/postgres
+  syzygy verify --dir migrations --workload queries.sql --from 0041 --scratch postgresql://postgres@localhost/postgres
+
+The queries are prepared and explained, never executed. The temporary database and its roles are removed afterwards.
+Exit codes: 0 clean, 1 findings, 2 no statement could be checked, usage or other error.)");
 }
 
 void declare_explain(CLI::App& app, Commands& commands) {
@@ -116,6 +146,7 @@ Exit codes: 0 the branch can ship; 2 usage or git error; 65 the branch cannot sh
 
 void declare_files(CLI::App& app, Commands& commands, Settings& s) {
   declare_lint(app, commands, s);
+  declare_verify(app, commands, s);
   declare_explain(app, commands);
   declare_plan(app, commands, s);
   declare_split(app, commands, s);

@@ -2,22 +2,18 @@
 #include <malloc.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <set>
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/lint/baseline.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/directory.h"
 #include "client/cli/lint/git.h"
-#include "client/cli/lint/output.h"
+#include "client/cli/lint/report.h"
 #include "client/cli/output/exit_codes.h"
-#include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
@@ -122,15 +118,6 @@ Result<std::map<std::string, Severity>> severities(const Settings& settings, con
   return chosen;
 }
 
-void name_by_repository(std::vector<Finding>& findings, const std::string& directory) {
-  std::map<std::string, std::string> names;
-  for (Finding& finding : findings) {
-    const auto [name, added] = names.try_emplace(finding.file);
-    if (added) name->second = path_in_repository(finding.file, directory);
-    finding.file = name->second;
-  }
-}
-
 // The ids of the migrations that the database's history lists as applied.
 Result<std::set<std::string>> applied_in(const Context& context) {
   auto target = migration::open_target(context.settings.database, target_options(context));
@@ -232,58 +219,16 @@ int run_command(const Context& context, const LintArgs& args) {
     if (changed && !changed->contains(fs::path(finding->file).lexically_relative(directory).string())) continue;
     report.findings.push_back(std::move(*finding));
   }
-  LintView view{report, std::vector<bool>(report.findings.size(), true), {}, {}};
+  Presentation presentation;
   const auto speaks_of_ours = [](const Finding& finding) { return finding.safe.contains(kOutsideMark); };
   if (std::ranges::any_of(report.findings, speaks_of_ours)) {
-    view.format = listing->format;
+    presentation.format = listing->format;
     for (Finding& finding : report.findings) {
-      if (speaks_of_ours(finding)) finding.safe = in_words_of(view.format, finding.safe);
+      if (speaks_of_ours(finding)) finding.safe = in_words_of(presentation.format, finding.safe);
     }
   }
-  Fingerprints known;
-  if (!args.baseline.empty()) {
-    auto read = read_baseline(args.baseline);
-    if (!read) return refuse(context, read.error().message);
-    known = std::move(*read);
-  }
-  for (std::size_t i = 0; i < report.findings.size(); ++i) {
-    const Finding& finding = report.findings[i];
-    view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
-    auto& count = finding.ignored_because                  ? view.counts.ignored
-                  : !view.shown[i]                         ? view.counts.known
-                  : finding.severity == Severity::kError   ? view.counts.errors
-                  : finding.severity == Severity::kWarning ? view.counts.warnings
-                                                           : view.counts.notes;
-    ++count;
-  }
-  if (!args.write_baseline.empty()) {
-    end_on_signal(false);
-    std::ofstream file(args.write_baseline, std::ios::trunc);
-    if (!(file << baseline_of(report)).flush()) {
-      return refuse(context, "cannot write baseline " + args.write_baseline +
-                                 "; check that its directory exists and is writable");
-    }
-    const auto recorded = view.counts.errors + view.counts.warnings + view.counts.known;
-    if (settings.output == "json") print_result(settings, {{"baseline_findings", recorded}}, "");
-    context.reporter.say("wrote " + std::to_string(recorded) + " findings to " + args.write_baseline +
-                         "; pass --baseline " + args.write_baseline + " from now on");
-    return kExitOk;
-  }
-  if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, directory);
-  if (settings.output == "sarif" && view.counts.errors + view.counts.warnings + view.counts.notes > kCodeScanningMax) {
-    context.reporter.warn(
-        "GitHub code scanning shows at most " + std::to_string(kCodeScanningMax) +
-        " findings per run, so the report contains only the most severe; use --output text to see all");
-  }
-  bool written = true;
-  render(view, settings.output, [&](std::string_view piece) {
-    written = written && std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size();
-  });
-  if (!written || std::fflush(stdout) != 0) {
-    return refuse(context, "cannot write the findings to standard output; check the pipe or the free disk space");
-  }
-  const bool bad = view.counts.errors > 0 || (args.warnings_as_errors && view.counts.warnings > 0);
-  return bad ? kExitFindings : kExitOk;
+  return report_findings(context, report, presentation,
+                         {directory, args.baseline, args.write_baseline, args.warnings_as_errors});
 }
 
 }  // namespace syzygy::cli

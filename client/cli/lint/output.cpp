@@ -66,8 +66,10 @@ std::string plural(std::size_t n, std::string_view word) {
 
 std::string summary(const LintView& view) {
   const LintCounts& counts = view.counts;
-  std::string text = plural(view.report.migrations, "migration") + ", " + plural(view.report.statements, "statement") +
-                     ": " + plural(counts.errors, "error") + ", " + plural(counts.warnings, "warning");
+  const std::string& coverage = view.presentation.coverage;
+  std::string text = plural(view.report.migrations, "migration") + ", " +
+                     (coverage.empty() ? plural(view.report.statements, "statement") : coverage) + ": " +
+                     plural(counts.errors, "error") + ", " + plural(counts.warnings, "warning");
   if (counts.notes > 0) text += ", " + plural(counts.notes, "note");
   if (counts.ignored > 0) text += "; " + std::to_string(counts.ignored) + " ignored in the files";
   if (counts.known > 0) text += "; " + std::to_string(counts.known) + " in the baseline";
@@ -126,7 +128,7 @@ std::string text(const LintView& view, const Sink& sink) {
     out.append(with_caret(finding));
     if (explained.insert({finding.file, finding.rule}).second) add_block(out, "why", finding.rule->why);
     const auto [example, first] = examples.try_emplace(finding.rule);
-    if (first) example->second = in_words_of(view.format, finding.rule->safe);
+    if (first) example->second = in_words_of(view.presentation.format, finding.rule->safe);
     add_block(out, finding.safe == example->second ? "instead, for example" : "instead", finding.safe);
     out.push_back('\n');
     hand_on(out, sink);
@@ -164,7 +166,10 @@ std::string as_json(const LintView& view) {
   for (std::size_t i = 0; i < view.report.findings.size(); ++i) {
     const Finding& finding = view.report.findings[i];
     if (!view.shown[i] && !finding.ignored_because) continue;
-    findings.push_back(as_json(finding));
+    json::object object = as_json(finding);
+    if (const auto& more = view.presentation.finding_fields; !more.empty())
+      object.insert(more[i].begin(), more[i].end());
+    findings.push_back(std::move(object));
   }
   json::object root;
   root["migrations"] = view.report.migrations;
@@ -177,6 +182,7 @@ std::string as_json(const LintView& view) {
   json::array assumptions;
   for (const auto& assumption : view.report.assumptions) assumptions.emplace_back(assumption);
   root["assumptions"] = std::move(assumptions);
+  root.insert(view.presentation.fields.begin(), view.presentation.fields.end());
   root["findings"] = std::move(findings);
   return json::serialize(root) + "\n";
 }
@@ -204,7 +210,8 @@ std::string uri(std::string_view path) {
 
 std::string sarif(const LintView& view) {
   json::array rules;
-  for (const Rule* rule : all_rules()) {
+  const std::span<const Rule* const> known = view.presentation.rules;
+  for (const Rule* rule : known) {
     rules.push_back(
         json::object{{"id", std::string(rule->id)},
                      {"shortDescription", {{"text", std::string(rule->title)}}},
@@ -227,7 +234,7 @@ std::string sarif(const LintView& view) {
   }
   for (const Finding* const one : shown) {
     const Finding& finding = *one;
-    const auto index = std::ranges::find(all_rules(), finding.rule) - all_rules().begin();
+    const auto index = std::ranges::find(known, finding.rule) - known.begin();
     json::object result{{"ruleId", std::string(finding.rule->id)},
                         {"ruleIndex", index},
                         {"level", std::string(sarif_level(finding.severity))},
@@ -292,8 +299,8 @@ std::string github(const LintView& view, const Sink& sink) {
     const std::size_t number = ++so_far[finding.severity];
     if (count > kShownMax && number >= kShownMax) {
       if (number == kShownMax) {
-        out += "::" + std::string(level) + " title=syzygy lint::" +
-               plural(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
+        out += "::" + std::string(level) + " title=syzygy " + view.presentation.command +
+               "::" + plural(count - kShownMax + 1, std::string("more ") + std::string(to_string(finding.severity))) +
                " in this step's log: GitHub shows at most " + std::to_string(kShownMax) + " annotations per level\n";
       }
       out.append(at(finding.file, finding.place)).append(": ").append(to_string(finding.severity)).append(": ");
@@ -362,11 +369,12 @@ std::string junit(const LintView& view) {
              "\">" + xml(where + "\n" + finding.line + "\nInstead: " + finding.safe) + "</failure></testcase>\n";
   });
   const std::size_t failures = view.counts.errors + view.counts.warnings;
-  if (failures + view.counts.notes == 0) cases = "    <testcase classname=\"syzygy\" name=\"lint\"/>\n";
+  const std::string& command = view.presentation.command;
+  if (failures + view.counts.notes == 0) cases = "    <testcase classname=\"syzygy\" name=\"" + command + "\"/>\n";
   const std::string counts = " tests=\"" + std::to_string(std::max<std::size_t>(failures + view.counts.notes, 1)) +
                              "\" failures=\"" + std::to_string(failures) + "\" errors=\"0\"";
-  return "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites" + counts + ">\n  <testsuite name=\"syzygy lint\"" +
-         counts + ">\n" + cases + "  </testsuite>\n</testsuites>\n";
+  return "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites" + counts + ">\n  <testsuite name=\"syzygy " +
+         command + "\"" + counts + ">\n" + cases + "  </testsuite>\n</testsuites>\n";
 }
 
 }  // namespace

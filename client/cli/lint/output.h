@@ -1,8 +1,12 @@
 // output.h - renders a lint report in each output format. The output is deterministic.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <functional>
+#include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/rules/linter.h"
 
@@ -16,11 +20,21 @@ struct LintCounts {
   std::size_t known = 0;    // in the baseline
 };
 
+// What depends on the command and the directory.
+struct Presentation {
+  std::string command = "lint";
+  std::span<const Rule* const> rules = all_rules();
+  std::string format;                               // of the directory; advice uses that tool's syntax
+  std::string coverage;                             // replaces the number of statements in the summary
+  boost::json::object fields;                       // added to the JSON report
+  std::vector<boost::json::object> finding_fields;  // added to each finding in it; may be empty
+};
+
 struct LintView {
   const LintReport& report;
   std::vector<bool> shown;  // by finding: neither ignored nor in the baseline
   LintCounts counts;
-  std::string format;  // of the directory; advice uses that tool's syntax
+  const Presentation& presentation;
 };
 
 inline constexpr std::size_t kCodeScanningMax = 5'000;  // results that GitHub shows per run; it rejects 25,000

@@ -1,0 +1,79 @@
+#include "client/cli/lint/report.h"
+
+#include <cstdio>
+#include <fstream>
+#include <map>
+
+#include "client/cli/lint/baseline.h"
+#include "client/cli/lint/git.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/result.h"
+#include "client/cli/run/process_exit.h"
+
+namespace syzygy::cli {
+namespace {
+
+void name_by_repository(std::vector<Finding>& findings, const std::string& directory) {
+  std::map<std::string, std::string> names;
+  for (Finding& finding : findings) {
+    const auto [name, added] = names.try_emplace(finding.file);
+    if (added) name->second = path_in_repository(finding.file, directory);
+    finding.file = name->second;
+  }
+}
+
+}  // namespace
+
+int report_findings(const Context& context, LintReport& report, const Presentation& presentation,
+                    const ReportOptions& options) {
+  const Settings& settings = context.settings;
+  LintView view{report, std::vector<bool>(report.findings.size(), true), {}, presentation};
+  Fingerprints known;
+  if (!options.baseline.empty()) {
+    auto read = read_baseline(options.baseline);
+    if (!read) return fail(context, kExitUsage, read.error().message);
+    known = std::move(*read);
+  }
+  for (std::size_t i = 0; i < report.findings.size(); ++i) {
+    const Finding& finding = report.findings[i];
+    view.shown[i] = !finding.ignored_because && !known.contains(finding.fingerprint);
+    auto& count = finding.ignored_because                  ? view.counts.ignored
+                  : !view.shown[i]                         ? view.counts.known
+                  : finding.severity == Severity::kError   ? view.counts.errors
+                  : finding.severity == Severity::kWarning ? view.counts.warnings
+                                                           : view.counts.notes;
+    ++count;
+  }
+  if (!options.write_baseline.empty()) {
+    end_on_signal(false);
+    std::ofstream file(options.write_baseline, std::ios::trunc);
+    if (!(file << baseline_of(report)).flush()) {
+      return fail(
+          context, kExitUsage,
+          "cannot write baseline " + options.write_baseline + "; check that its directory exists and is writable");
+    }
+    const auto recorded = view.counts.errors + view.counts.warnings + view.counts.known;
+    if (settings.output == "json") print_result(settings, {{"baseline_findings", recorded}}, "");
+    context.reporter.say("wrote " + std::to_string(recorded) + " findings to " + options.write_baseline +
+                         "; pass --baseline " + options.write_baseline + " from now on");
+    return kExitOk;
+  }
+  if (settings.output != "text" && settings.output != "json") name_by_repository(report.findings, options.directory);
+  if (settings.output == "sarif" && view.counts.errors + view.counts.warnings + view.counts.notes > kCodeScanningMax) {
+    context.reporter.warn(
+        "GitHub code scanning shows at most " + std::to_string(kCodeScanningMax) +
+        " findings per run, so the report contains only the most severe; use --output text to see all");
+  }
+  bool written = true;
+  render(view, settings.output, [&](std::string_view piece) {
+    written = written && std::fwrite(piece.data(), 1, piece.size(), stdout) == piece.size();
+  });
+  if (!written || std::fflush(stdout) != 0) {
+    return fail(context, kExitUsage,
+                "cannot write the findings to standard output; check the pipe or the free disk space");
+  }
+  const bool bad = view.counts.errors > 0 || (options.warnings_as_errors && view.counts.warnings > 0);
+  return bad ? kExitFindings : kExitOk;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,187 @@
+#include "verify/findings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/escaping.h"
+#include "base/sha256.h"
+
+namespace syzygy::verify {
+namespace {
+
+constexpr std::size_t kQueryHalfMax = 150;     // bytes of a query's start, and of its end, in a message
+constexpr std::size_t kSourceLineMax = 2'000;  // bytes kept on each side of a finding's place
+
+const Rule kBrokenQuery{
+    .id = "broken-query",
+    .title = "A query of the workload fails before the deployment",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kError,
+    .triggers = "A query that works on the current schema is refused after a pre-deploy migration.",
+    .why = "The running release sends this query, and keeps doing so until the deployment has finished.",
+    .safe = "Change the query in an earlier release, or move the statement to a post-deploy migration.",
+};
+const Rule kMustBeGone{
+    .id = "must-be-gone",
+    .title = "A query of the workload fails after the deployment",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kNote,
+    .triggers = "A query that works on the current schema is refused after a post-deploy migration.",
+    .why = "The release gate waits for old instances, but not for other clients such as scheduled jobs and reports.",
+    .safe =
+        "Check that neither the new release nor another client sends it, and apply the migration with --unused-for.",
+};
+const Rule kResultType{
+    .id = "result-type",
+    .title = "The result of a query changes its type",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kWarning,
+    .triggers = "A query returns other columns or types after a migration.",
+    .why =
+        "A client that has prepared the query gets \"cached plan must not change result type\" until it prepares "
+        "again.",
+    .safe = "Name the columns in the query, or check that the client does not keep prepared statements.",
+};
+const Rule kLostIndex{
+    .id = "lost-index",
+    .title = "A query loses its index",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kWarning,
+    .triggers = "A query searched a table with an index that a migration removes, and no other index can replace it.",
+    .why = "The query becomes as slow as the table is large.",
+    .safe = "Keep the index until the query is gone, or create its replacement first.",
+};
+
+bool inside_utf8(std::string_view text, std::size_t at) {
+  return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U;
+}
+
+std::size_t character_start(std::string_view text, std::size_t at) {
+  while (at > 0 && inside_utf8(text, at)) --at;
+  return at;
+}
+
+const Rule& rule_of(const Regression& regression) {
+  if (regression.problem.kind == Problem::Kind::kResultType) return kResultType;
+  if (regression.problem.kind == Problem::Kind::kLostIndex) return kLostIndex;
+  return regression.step->step.stage == Stage::kPostDeploy ? kMustBeGone : kBrokenQuery;
+}
+
+// "a query of role app (12 calls)"
+std::string query_named(const workload::WorkloadStatement& statement, const std::string& workload_path) {
+  std::string text = statement.line > 0 ? fmt::format("the query at {}:{}", workload_path, statement.line) : "a query";
+  if (!statement.role.empty()) text += " of role " + statement.role;
+  if (statement.calls > 0) text += fmt::format(" ({} call{})", statement.calls, statement.calls == 1 ? "" : "s");
+  return text;
+}
+
+std::string message_of(const Regression& regression, const Rule& rule, const std::string& workload_path) {
+  const char* effect = &rule == &kResultType  ? "changes the result of"
+                       : &rule == &kLostIndex ? "removes the index of"
+                                              : "breaks";
+  return shown(fmt::format("{} {}{}: {}; query: {}", effect, query_named(*regression.statement, workload_path),
+                           &rule == &kMustBeGone ? ", which must be gone by then" : "", regression.problem.detail,
+                           abbreviated(regression.statement->text)));
+}
+
+// In an ALTER TABLE with several commands, the one about the column that the problem names.
+std::size_t offset_of_cause(const Statement& statement, const Analysis& analysis, const Problem& problem) {
+  const Action* cause = nullptr;
+  for (const Action& action : analysis.actions) {
+    if (action.part.empty() || !problem.detail.contains(action.part)) continue;
+    if (cause == nullptr || action.part.size() > cause->part.size()) cause = &action;
+  }
+  return analysis.alters_table && cause != nullptr ? offset_of(Dialect::kPostgres, statement.text, *cause) : 0;
+}
+
+void set_source(Finding& finding, const Statement& statement, std::size_t offset) {
+  const std::string_view text = statement.text;
+  const std::size_t line_start = text.substr(0, offset).rfind('\n') + 1;  // 0 in the first line
+  const std::size_t begin = offset - line_start > kSourceLineMax ? offset : line_start;
+  const std::size_t end =
+      character_start(text, std::min({text.find('\n', offset), text.size(), offset + kSourceLineMax}));
+  finding.place = place_in(statement, offset);
+  finding.line = text.substr(begin, end - begin);
+  finding.line_column = place_in(statement, begin).column;
+  finding.length = end - offset;
+}
+
+Finding finding_of(const Regression& regression, const std::string& workload_path) {
+  const Rule& rule = rule_of(regression);
+  const PlannedStep& step = *regression.step;
+  Finding finding;
+  finding.rule = &rule;
+  finding.severity = rule.severity;
+  finding.id = step.step.id;
+  finding.file = step.file;
+  const Statement& statement = step.statements[regression.index];
+  set_source(finding, statement, offset_of_cause(statement, step.analyses[regression.index], regression.problem));
+  finding.message = message_of(regression, rule, workload_path);
+  finding.safe = rule.safe;
+  // Without the call count and the server's message, so that it survives a new export and a new server.
+  finding.fingerprint = sha256_hex(fmt::format("{}\n{}\n{}\n{}", rule.id, step.step.id.value,
+                                               regression.statement->role, regression.statement->text))
+                            .substr(0, 16);
+  return finding;
+}
+
+std::vector<std::string> assumptions_of(const Verification& verification, const Steps& steps,
+                                        const workload::Workload& workload) {
+  std::vector<std::string> assumed;
+  const int ours = verification.server_version / 10'000;
+  if (const int theirs = workload.server_version / 10'000; theirs != 0 && theirs != ours) {
+    assumed.push_back(fmt::format("PostgreSQL {} behaves like {}, where the workload ran", ours, theirs));
+  }
+  if (!steps.not_in_directory.empty()) {
+    assumed.push_back(fmt::format(
+        "the applied migrations that are not in the directory do not matter ({}, the first is {}; check with --schema)",
+        steps.not_in_directory.size(), shown(steps.not_in_directory.front().value)));
+  }
+  for (const PlannedStep& step : steps.pending) {
+    if (step.step.stage != Stage::kUnknown) continue;
+    assumed.push_back(shown(step.file) +
+                      " runs before the deployment, because it has no stage (set one with -- syzygy:stage)");
+  }
+  for (const std::string& skipped : verification.skipped) assumed.push_back("no query depends on " + shown(skipped));
+  if (verification.without_privileges > 0) {
+    assumed.push_back(fmt::format(
+        "privileges do not change for {} of the statements, whose roles have no access in the temporary database "
+        "(check with --schema)",
+        verification.without_privileges));
+  }
+  if (verification.without_plan > 0) {
+    assumed.push_back(fmt::format("plans do not change for {} of the statements, which could only be prepared",
+                                  verification.without_plan));
+  }
+  return assumed;
+}
+
+}  // namespace
+
+std::span<const Rule* const> verification_rules() {
+  static constexpr std::array kRules{&kBrokenQuery, &kMustBeGone, &kResultType, &kLostIndex};
+  return kRules;
+}
+
+std::string abbreviated(const std::string& statement) {
+  std::string line = excerpt(Dialect::kPostgres, statement, 2 * statement.size() + 4);
+  if (line.size() <= 2 * kQueryHalfMax) return line;
+  return line.substr(0, character_start(line, kQueryHalfMax)) + " ... " +
+         line.substr(character_start(line, line.size() - kQueryHalfMax));
+}
+
+LintReport report_of(const Verification& verification, const Steps& steps, const workload::Workload& workload,
+                     const std::string& workload_path) {
+  LintReport report;
+  for (const Regression& regression : verification.regressions) {
+    report.findings.push_back(finding_of(regression, workload_path));
+  }
+  report.assumptions = assumptions_of(verification, steps, workload);
+  report.migrations = steps.pending.size();
+  report.statements = workload.statements.size() + workload.withheld;
+  return report;
+}
+
+}  // namespace syzygy::verify

@@ -1,0 +1,22 @@
+// findings.h - presents a verification as a lint report, so that it has lint's output formats and baselines. Pure.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "migration/rules/linter.h"
+#include "verify/verify.h"
+
+namespace syzygy::verify {
+
+// They are not among all_rules(), because they have no check of their own.
+std::span<const Rule* const> verification_rules();
+
+// One finding per regression, in the same order. `workload_path` names the lines of a .sql workload.
+LintReport report_of(const Verification& verification, const Steps& steps, const workload::Workload& workload,
+                     const std::string& workload_path);
+
+// The statement on one line. A long one loses its middle, which is usually a list of columns.
+std::string abbreviated(const std::string& statement);
+
+}  // namespace syzygy::verify

@@ -1,0 +1,186 @@
+#include "verify/migrator.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "migration/sql/lexer.h"
+#include "migration/sql/postgres/tree.h"
+#include "migration/sql/postgres_parser.h"
+#include "verify/server_guard.h"
+
+namespace syzygy::verify {
+namespace {
+
+constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
+constexpr const char* kCommitsItself = "it commits its own transactions, so its effects cannot be confined";
+
+bool is_one_of(const Lexeme& token, std::initializer_list<std::string_view> words) {
+  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
+}
+
+bool controls_transaction(std::string_view text) {
+  Lexer lexer(Dialect::kPostgres, text);
+  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
+  return is_one_of(first, {"BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE"});
+}
+
+// CREATE INDEX CONCURRENTLY and its like, which change only their own table. A DO block may contain more.
+bool is_concurrent(std::string_view text, const Analysis& analysis) {
+  const Lexeme first = Lexer(Dialect::kPostgres, text).next_visible().value_or(Lexeme{});
+  return is_one_of(first, {"CREATE", "DROP", "ALTER"}) && std::ranges::any_of(analysis.actions, &Action::concurrently);
+}
+
+// What a rollback would not undo, or what names an object that only production has. Without user mappings, foreign
+// tables cannot be written.
+bool is_known_to_reach_outside(std::string_view text) {
+  Lexer lexer(Dialect::kPostgres, text);
+  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
+  const Lexeme second = lexer.next_visible().value_or(Lexeme{});
+  const Lexeme third = lexer.next_visible().value_or(Lexeme{});
+  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
+    return is_one_of(second, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
+           (second.is("USER") && third.is("MAPPING"));
+  }
+  if (first.is("COPY") || (first.is("PREPARE") && second.is("TRANSACTION"))) return true;
+  if (is_one_of(first, {"COMMIT", "ROLLBACK"})) return second.is("PREPARED");
+  if (is_one_of(first, {"COMMENT", "GRANT", "REVOKE"})) return false;
+  std::string folded(text);
+  std::ranges::transform(folded, folded.begin(),
+                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+  const auto calls = {
+      "dblink(",   "dblink_exec",    "dblink_connect",       "_replication_slot(", "pg_stat_reset",
+      "lo_export", "pg_reload_conf", "pg_terminate_backend", "pg_cancel_backend",  "pg_stat_statements_reset"};
+  return std::ranges::any_of(calls, [&](const char* call) { return folded.contains(call); });
+}
+
+void add_roles(const std::vector<Action>& actions, std::set<std::string>& named, std::set<std::string>& created) {
+  for (const Action& action : actions) {
+    named.insert(action.roles.begin(), action.roles.end());
+    if (action.on.kind == ObjectKind::kRole) named.insert(action.on.name);
+    if (action.object.kind == ObjectKind::kRole && action.kind == ActionKind::kCreate)
+      created.insert(action.object.name);
+    if (action.setting == "role" || action.setting == "session_authorization") named.insert(action.new_name);
+    add_roles(action.parts, named, created);
+  }
+}
+
+// The analysis sees into DO blocks, and the tree has the roles that no rule cares about, such as owners.
+std::set<std::string> roles_needed_by(std::string_view text, const Analysis& analysis) {
+  std::set<std::string> named;
+  std::set<std::string> created{""};
+  add_roles(analysis.actions, named, created);
+  if (const auto tree = parse_postgres(text)) {
+    tree->root().walk([&](std::string_view, const JsonValue& node) {
+      named.insert(postgres::text(node, "rolename"));
+      return true;
+    });
+  }
+  std::erase_if(named, [&](const std::string& role) { return created.contains(role); });
+  return named;
+}
+
+std::string in_default_tablespace(std::string_view text) {
+  std::string changed;
+  std::size_t copied = 0;
+  Lexer lexer(Dialect::kPostgres, text);
+  while (const auto token = lexer.next_visible()) {
+    const auto name = token->is("TABLESPACE") ? lexer.next_visible() : std::nullopt;
+    if (!name) continue;
+    changed.append(text.substr(copied, name->offset - copied)).append("pg_default");
+    copied = name->end();
+  }
+  return changed.append(text.substr(copied));
+}
+
+// undefined_object; SET reports invalid_parameter_value instead.
+bool lacks_an_object(const migration::Sql<bool>& result) {
+  return !result && (result.error().state == "42704" || result.error().state == "22023");
+}
+
+}  // namespace
+
+Result<void> Migrator::load_dump(const PlannedStep& dump) { return run_step(dump, "", {}); }
+
+Result<void> Migrator::apply(const PlannedStep& step, const AfterStatement& after) {
+  return run_step(step, database_.begin_migration, after);
+}
+
+Result<void> Migrator::create_role(const std::string& role) {
+  const auto created = run_script(*database_.session, create_role_call(role), stop_);
+  if (!created) return scratch_failure("create a role", created.error());
+  return {};
+}
+
+Result<void> Migrator::run_step(const PlannedStep& step, const std::string& begin, const AfterStatement& after) {
+  migration::PostgresSession& session = *database_.session;
+  const auto failed = [&](const std::string& where, const migration::SqlError& error) {
+    if (error.kind == migration::SqlError::Kind::kCancelled || error.kind == migration::SqlError::Kind::kLost) {
+      return scratch_failure("run " + where, error);
+    }
+    return failure(ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
+                   where + " failed in the temporary database: " + error.words);
+  };
+  auto done = run_script(session, database_.reset_settings + "; discard temp; deallocate all" + begin, stop_);
+  if (done && step.step.atomic) done = run_script(session, "begin");
+  if (!done) return scratch_failure("begin " + step.file, done.error());
+  for (std::size_t i = 0; i < step.statements.size(); ++i) {
+    if (stop_.stop_requested()) return stopped();
+    const Statement& statement = step.statements[i];
+    const auto why_skipped = run_statement(statement.text, step.analyses[i]);
+    if (!why_skipped) return failed(at(step.file, statement.place), why_skipped.error());
+    if (!why_skipped->empty())
+      skipped_.push_back(at(step.file, statement.place) + ", which was skipped because " + *why_skipped);
+    if (!after) continue;
+    if (auto looked = after(i); !looked) return looked;
+  }
+  if (session.in_transaction()) done = run_script(session, "commit", stop_);
+  if (!done) return failed(step.file, done.error());
+  return {};
+}
+
+migration::Sql<std::string> Migrator::run_statement(const std::string& text, const Analysis& analysis) {
+  migration::PostgresSession& session = *database_.session;
+  const auto run_directly = [&]() -> migration::Sql<std::string> {
+    migration::RunOptions options;
+    options.stop = stop_;
+    if (auto done = session.run(text, migration::LongWait{options}); !done) return std::unexpected(done.error());
+    return "";
+  };
+  if (is_known_to_reach_outside(text)) return kReachesOutside;
+  if (controls_transaction(text)) return run_directly();
+  const auto confined = run_with_substitutes(text, analysis);
+  if (confined) return *confined ? "" : kReachesOutside;
+
+  const std::string& state = confined.error().state;
+  const bool needs_own_transaction = state == "25001";
+  if (needs_own_transaction && !session.in_transaction() && is_concurrent(text, analysis)) return run_directly();
+  const auto only = [&](std::initializer_list<ActionKind> kinds) {
+    return analysis.actions.size() == 1 && std::ranges::find(kinds, analysis.actions[0].kind) != kinds.end();
+  };
+  // VACUUM, SET TRANSACTION, a setting of another version or a role that the server already has do not affect queries.
+  if (needs_own_transaction && only({ActionKind::kMaintenance, ActionKind::kReindex, ActionKind::kSession})) return "";
+  if (lacks_an_object(confined) && only({ActionKind::kSession})) return "";
+  if (state == "42710" && only({ActionKind::kCreate}) && analysis.actions[0].object.kind == ObjectKind::kRole)
+    return "";
+  if (state == "3D000") return kReachesOutside;  // it names another database
+  if (state == "2D000" && !session.in_transaction()) return kCommitsItself;
+  return std::unexpected(confined.error());
+}
+
+migration::Sql<bool> Migrator::run_with_substitutes(const std::string& text, const Analysis& analysis) {
+  migration::PostgresSession& session = *database_.session;
+  auto result = run_confined(session, text, stop_);
+  if (!lacks_an_object(result)) return result;
+  // Only now: a statement may create a role itself, or test whether it exists.
+  for (const std::string& role : roles_needed_by(text, analysis)) {
+    const auto created = run_script(session, create_role_call(role), stop_);
+    if (!created) return std::unexpected(created.error());
+  }
+  result = run_confined(session, text, stop_);
+  if (!lacks_an_object(result)) return result;
+  const std::string moved = in_default_tablespace(text);
+  return moved == text ? result : run_confined(session, moved, stop_);
+}
+
+}  // namespace syzygy::verify

@@ -1,0 +1,48 @@
+// migrator.h - runs migrations on the scratch database, one statement at a time.
+//
+// It keeps each step's transactions and session, as the applier does. Unlike the applier, which sends a step as one
+// message, it can confine each statement (server_guard.h) and let the caller look at the schema between two. It creates
+// the roles that a statement needs, ignores tablespaces, and skips what would reach outside the database. Belongs to
+// one thread.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "migration/plan/plan.h"
+#include "verify/scratch.h"
+
+namespace syzygy::verify {
+
+class Migrator {
+ public:
+  // Called with the index of each statement that has run, inside the step's transaction.
+  using AfterStatement = std::function<Result<void>(std::size_t index)>;
+
+  Migrator(ScratchDatabase& database, std::stop_token stop) : database_(database), stop_(std::move(stop)) {}
+
+  // Errors of the three: MIGRATION_FAILED, with the file and line; those of scratch_failure().
+  Result<void> load_dump(const PlannedStep& dump);  // as the superuser
+  Result<void> apply(const PlannedStep& step, const AfterStatement& after = {});
+  Result<void> create_role(const std::string& role);  // unless it exists
+
+  // "FILE:LINE, which was skipped because ...", for each such statement that may affect queries.
+  [[nodiscard]] const std::vector<std::string>& skipped() const { return skipped_; }
+
+ private:
+  Result<void> run_step(const PlannedStep& step, const std::string& begin, const AfterStatement& after);
+  // The reason for which it was skipped, if that is worth reporting.
+  migration::Sql<std::string> run_statement(const std::string& text, const Analysis& analysis);
+  migration::Sql<bool> run_with_substitutes(const std::string& text, const Analysis& analysis);
+
+  ScratchDatabase& database_;
+  std::stop_token stop_;
+  std::vector<std::string> skipped_;
+};
+
+}  // namespace syzygy::verify

@@ -1,0 +1,73 @@
+#include "verify/observation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace syzygy::verify {
+namespace {
+
+constexpr std::uint32_t kFirstUserOid = 16'384;
+
+// Planning also evaluates some functions, which may fail for lack of data or of the application's settings (42704).
+bool blames_schema(const Refusal& refusal) {
+  const std::string& state = refusal.state;
+  return (state.starts_with("42") && state != "42704") || state.starts_with("0A") || state.starts_with("3F");
+}
+
+std::optional<std::string> why_broken(const Observation& before, const Observation& after) {
+  if (!before.plan) return std::nullopt;
+  if (after.plan_refusal && blames_schema(*after.plan_refusal)) return after.plan_refusal->message;
+  for (const std::string& column : after.unfilled) {
+    if (!before.unfilled.contains(column))
+      return "it gives no value for " + column + ", which is NOT NULL without a default";
+  }
+  return std::nullopt;
+}
+
+// Only the first difference, so that later changes do not alter the detail.
+std::optional<Problem> changed_result(const std::vector<ResultColumn>& before, const std::vector<ResultColumn>& after) {
+  const auto [was, is] = std::ranges::mismatch(
+      before, after, [](const ResultColumn& a, const ResultColumn& b) { return a.name == b.name && a.type == b.type; });
+  const auto about = [](const ResultColumn& column, const std::string& change) {
+    return Problem{Problem::Kind::kResultType, "column " + column.name + " " + change, column.table};
+  };
+  if (was == before.end()) return is == after.end() ? std::nullopt : std::optional(about(*is, "is added"));
+  if (is != after.end() && is->name == was->name) return about(*was, "changes from " + was->type + " to " + is->type);
+  if (std::ranges::find(is, after.end(), was->name, &ResultColumn::name) == after.end()) {
+    return about(*was, "is removed");
+  }
+  return about(*was, "changes its position");
+}
+
+// On empty tables, any change can tip the planner to another join order. A lost condition counts only with its index.
+std::optional<Problem> lost_index(const PlanFacts& before, const PlanFacts& after, const IndexIsGone& is_gone) {
+  for (const auto& [alias, scan] : before.scans) {
+    const auto now = after.scans.find(alias);
+    if (now == after.scans.end() || !now->second.indexes.empty()) continue;
+    if (const auto index = std::ranges::find_if(scan.indexes, is_gone); index != scan.indexes.end()) {
+      return Problem{Problem::Kind::kLostIndex, fmt::format("without {}, it reads all of {}", *index, scan.table)};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Problem> problems_between(const Observation& before, const Observation& after, const IndexIsGone& is_gone) {
+  if (const auto why = why_broken(before, after)) return {Problem{Problem::Kind::kBroken, *why}};
+  std::vector<Problem> problems;
+  if (const auto changed = changed_result(before.columns, after.columns)) problems.push_back(*changed);
+  if (before.plan && after.plan) {
+    if (const auto lost = lost_index(*before.plan, *after.plan, is_gone)) problems.push_back(*lost);
+  }
+  return problems;
+}
+
+std::vector<std::uint32_t> client_types(const Observation& before) {
+  std::vector<std::uint32_t> types = before.parameters;
+  std::ranges::replace_if(types, [](std::uint32_t type) { return type >= kFirstUserOid; }, std::uint32_t{0});
+  return types;
+}
+
+}  // namespace syzygy::verify

@@ -1,0 +1,207 @@
+#include "verify/scratch.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "db/pacing.h"
+#include "db/quote.h"
+#include "verify/server_guard.h"
+
+namespace syzygy::verify {
+namespace {
+
+constexpr int kServerVersionMin = 130'000;  // for DROP DATABASE ... WITH (FORCE)
+constexpr int kLockClass = 0x53'59'5A'59;   // "SYZY"
+constexpr int kLockObject = 0x56'52'46'59;  // "VRFY"
+constexpr std::string_view kDatabasePrefix = "syzygy_verify_";
+constexpr int kDatabaseDigits = 16;
+
+constexpr std::string_view kWithoutTimeouts =
+    "set default_transaction_read_only = off; select pg_catalog.set_config(name, '0', false) from "
+    "pg_catalog.unnest(array['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', "
+    "'idle_session_timeout', 'transaction_timeout']) name where pg_catalog.current_setting(name, true) <> '0'";
+
+std::unexpected<Error> unsuitable(const std::string& why) {
+  return failure(ErrorCode::kFailedPrecondition, "SCRATCH_UNSUITABLE",
+                 why +
+                     ". Pass --scratch with the superuser of a disposable server, such as a container in CI, that has "
+                     "the same major version as production");
+}
+
+}  // namespace
+
+std::unexpected<Error> stopped() { return failure(ErrorCode::kCancelled, "STOPPED", "interrupted by a signal"); }
+
+std::unexpected<Error> scratch_failure(std::string_view doing, const migration::SqlError& error) {
+  if (error.kind == migration::SqlError::Kind::kCancelled) return stopped();
+  return failure(ErrorCode::kUnavailable, "SCRATCH_FAILED",
+                 fmt::format("could not {} on the scratch server: {}. Check the server's log, then rerun this command",
+                             doing, error.words));
+}
+
+migration::Sql<migration::Rows> run_script(migration::PostgresSession& session, const std::string& sql,
+                                           const std::stop_token& stop) {
+  migration::RunOptions options;
+  options.stop = stop;
+  const migration::LongWait wait{options};
+  migration::Replies replies;
+  if (auto done = session.script(sql, replies, &wait); !done) return std::unexpected(std::move(done.error()));
+  return replies.rows.empty() ? migration::Rows{} : std::move(replies.rows.back());
+}
+
+Scratch::Scratch(ScratchOptions options, migration::PostgresAddress address)
+    : options_(std::move(options)), address_(std::move(address)) {}
+
+Result<Scratch> Scratch::open(ScratchOptions options) {
+  auto address = migration::read_postgres_url(options.url, migration::PostgresAddress{}.timeout, "--scratch");
+  if (!address) return std::unexpected(address.error());
+  address->password_command = options.password_command;
+  Scratch scratch(std::move(options), std::move(*address));
+  if (auto connected = scratch.connect(scratch.options_.quit); !connected) return std::unexpected(connected.error());
+  const std::string& place = scratch.address_.place;
+  if (scratch.server_version() < kServerVersionMin) return unsuitable(place + " is older than version 13");
+  const auto superuser = run_script(*scratch.admin_, "show is_superuser");
+  if (!superuser) return scratch_failure("read the user's privileges", superuser.error());
+  if (superuser->front().front() != "on") {
+    return unsuitable("the user of " + place + " is not a superuser, so it cannot act as the workload's roles");
+  }
+  if (auto locked = scratch.await_lock(); !locked) return std::unexpected(locked.error());
+  return scratch;
+}
+
+Result<void> Scratch::connect(const std::stop_token& quit) {
+  migration::PostgresLimits limits;
+  limits.quit = quit;
+  auto session = migration::PostgresSession::open(address_, limits);
+  if (!session) return std::unexpected(session.error());
+  admin_ = std::move(*session);
+  address_ = admin_->beside(address_);
+  const auto set = run_script(*admin_, std::string(kWithoutTimeouts));
+  if (!set) return scratch_failure("configure the session", set.error());
+  return {};
+}
+
+// An advisory lock covers one database, and another run may have connected to a different one. pg_locks shows them all.
+Result<bool> Scratch::try_lock() {
+  const auto holders = run_script(
+      *admin_, fmt::format("select pg_catalog.pg_try_advisory_lock({0}, {1}); "
+                           "select pg_catalog.bool_and(pid = pg_catalog.pg_backend_pid()) from pg_catalog.pg_locks "
+                           "where locktype = 'advisory' and classid = {0} and objid = {1} and objsubid = 2",
+                           kLockClass, kLockObject));
+  if (!holders) return scratch_failure("take the lock", holders.error());
+  if (holders->front().front() == "t") return true;
+  const auto released = run_script(*admin_, "select pg_catalog.pg_advisory_unlock_all()");
+  if (!released) return scratch_failure("release the lock", released.error());
+  return false;
+}
+
+Result<void> Scratch::await_lock() {
+  const migration::Deadline deadline(kScratchWaitMax);
+  migration::Backoff delays(Duration{50}, Duration{1'000});
+  for (bool first = true; !deadline.over(); first = false) {
+    const auto locked = try_lock();
+    if (!locked) return std::unexpected(locked.error());
+    if (*locked) return {};
+    if (first) options_.warn("waiting for another verification on " + address_.place);
+    if (!migration::pause(delays.next(), options_.quit)) return stopped();
+  }
+  return failure(ErrorCode::kDeadlineExceeded, "SCRATCH_BUSY",
+                 "timed out after 10m waiting for other verifications on " + address_.place +
+                     ". Rerun this command later, or pass another server with --scratch");
+}
+
+Result<void> Scratch::drop_everything() {
+  const auto drops = [&](const std::string& query) -> migration::Sql<void> {
+    const auto commands = run_script(*admin_, query);
+    if (!commands) return std::unexpected(commands.error());
+    migration::Sql<void> result;
+    for (const migration::Row& command : *commands) {
+      if (const auto done = run_script(*admin_, command[0]); !done) result = std::unexpected(done.error());
+    }
+    return result;
+  };
+  // The database goes first: that ends its sessions, which may still be creating a role.
+  const auto databases = drops(
+      fmt::format("select pg_catalog.format('drop database %I with (force)', datname) from pg_catalog.pg_database "
+                  "where datname ~ '^{}[0-9a-f]{{{}}}$'",
+                  kDatabasePrefix, kDatabaseDigits));
+  if (!databases) return scratch_failure("remove the temporary database", databases.error());
+  const std::string own_roles =
+      "select pg_catalog.format('drop role %I', rolname) from pg_catalog.pg_roles "
+      "where pg_catalog.shobj_description(oid, 'pg_authid') = " +
+      migration::quoted_literal(kOwnRoleComment);
+  auto roles = drops(own_roles);
+  if (!roles) roles = drops(own_roles);  // the grantor of a membership can go only after the member
+  if (!roles) options_.warn("could not remove a temporary role from the scratch server: " + roles.error().words);
+  return {};
+}
+
+Result<void> Scratch::remove() {
+  if (admin_->closed()) {
+    if (auto connected = connect({}); !connected) return connected;
+    const auto locked = try_lock();
+    if (!locked) return std::unexpected(locked.error());
+    if (!*locked) return {};  // the run that has the lock begins by removing everything
+  }
+  return drop_everything();
+}
+
+Result<ScratchDatabase> Scratch::create_database() {
+  if (auto dropped = drop_everything(); !dropped) return std::unexpected(dropped.error());
+  if (options_.quit.stop_requested()) return stopped();
+  const std::string name = std::string(kDatabasePrefix) + migration::random_hex(kDatabaseDigits);
+  const auto created = run_script(*admin_, "create database " + name + " template template0");
+  if (!created) return scratch_failure("create a temporary database", created.error());
+
+  migration::PostgresAddress address = address_;
+  std::erase_if(address.keywords, [](const auto& pair) { return pair.first == "dbname"; });
+  address.keywords.emplace_back("dbname", name);
+  migration::PostgresLimits limits;
+  limits.quit = options_.quit;
+  auto session = migration::PostgresSession::open(address, limits);
+  if (!session) return std::unexpected(session.error());
+  ScratchDatabase database = configured(std::move(*session));
+
+  // Grants on the production database cannot be replayed, so every role gets them here. Only superusers can connect.
+  std::string setup =
+      fmt::format("{0}; revoke connect on database {1} from public; grant create on database {1} to public; {2}",
+                  kWithoutTimeouts, name, guard_functions());
+  for (const auto& [setting, value] : address_.settings) {
+    if (setting != "role") continue;
+    setup += fmt::format("; {}; alter database {} owner to {}", create_role_call(value), name,
+                         migration::quoted_identifier(value));
+  }
+  const auto installed = run_script(*database.session, setup, options_.quit);
+  if (!installed) return scratch_failure("set up the temporary database", installed.error());
+  return database;
+}
+
+ScratchDatabase Scratch::configured(std::unique_ptr<migration::PostgresSession> session) const {
+  ScratchDatabase database;
+  database.session = std::move(session);
+  // A dump may contain the DDL guard, which accepts a session that gives a reason.
+  database.reset_settings = fmt::format(
+      "set session authorization default; reset role; reset all; {}; set track_counts = on; "
+      "set synchronous_commit = off; set syzygy.reason = 'verification'",
+      kWithoutTimeouts);
+  for (const auto& [setting, value] : address_.settings) {
+    database.sets_search_path = database.sets_search_path || setting == "search_path";
+    (setting == "role" ? database.begin_migration : database.reset_settings) +=
+        fmt::format("; select pg_catalog.set_config({}, {}, false)", migration::quoted_literal(setting),
+                    migration::quoted_literal(value));
+  }
+  if (!options_.schemas.first.empty() && !database.sets_search_path) {
+    database.sets_search_path = true;
+    database.reset_settings += fmt::format(
+        "; select pg_catalog.set_config('search_path', {} || pg_catalog.current_setting('search_path'), false)",
+        migration::quoted_literal(migration::quoted_identifier(options_.schemas.first) + ", "));
+  }
+  for (const std::string& schema : options_.schemas.all) {
+    database.begin_migration += "; create schema if not exists " + migration::quoted_identifier(schema);
+  }
+  return database;
+}
+
+}  // namespace syzygy::verify

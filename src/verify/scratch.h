@@ -1,0 +1,72 @@
+// scratch.h - the temporary database and roles of one verification, on a server that others may use.
+//
+// Roles belong to the whole server, so runs take turns: a Scratch holds a server-wide lock for its lifetime. Whatever a
+// run creates is recognisable by its name or comment, and the next run removes what a killed one has left. Belongs to
+// one thread. No message contains a password.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "db/postgres/session.h"
+#include "migration/source/project.h"
+
+namespace syzygy::verify {
+
+inline constexpr Duration kScratchWaitMax{std::chrono::minutes{10}};  // for other runs on the same server
+
+struct ScratchOptions {
+  std::string url;  // of a superuser; its `role` and `search_path` apply to the migrations
+  std::string password_command;
+  ProjectSchemas schemas;
+  std::stop_token quit;
+  std::function<void(const std::string&)> warn;
+};
+
+// An empty database with the functions of server_guard.h.
+struct ScratchDatabase {
+  std::unique_ptr<migration::PostgresSession> session;
+  std::string reset_settings;   // SQL that returns the session to the superuser and to its initial settings
+  std::string begin_migration;  // SQL that precedes each migration: it sets the role and creates the project's schemas
+  bool sets_search_path = false;  // the URL or the project does, which overrides a role's
+};
+
+class Scratch {
+ public:
+  // Errors: those of read_postgres_url() and to_error(); SCRATCH_UNSUITABLE, SCRATCH_BUSY, SCRATCH_FAILED, STOPPED.
+  static Result<Scratch> open(ScratchOptions options);
+
+  // Replaces the previous database, and removes its roles.
+  Result<ScratchDatabase> create_database();
+  // Must be called last. It ignores `quit`, and reconnects if necessary.
+  Result<void> remove();
+
+  [[nodiscard]] int server_version() const { return admin_->server_version(); }
+
+ private:
+  Scratch(ScratchOptions options, migration::PostgresAddress address);
+  Result<void> connect(const std::stop_token& quit);
+  Result<bool> try_lock();
+  Result<void> await_lock();
+  Result<void> drop_everything();
+  [[nodiscard]] ScratchDatabase configured(std::unique_ptr<migration::PostgresSession> session) const;
+
+  ScratchOptions options_;
+  migration::PostgresAddress address_;
+  std::unique_ptr<migration::PostgresSession> admin_;  // to the URL's database, in which it changes nothing
+};
+
+// SCRATCH_FAILED, or STOPPED if the statement was cancelled. `doing` completes "could not ...".
+std::unexpected<Error> scratch_failure(std::string_view doing, const migration::SqlError& error);
+std::unexpected<Error> stopped();
+
+// Runs statements that may take long, and returns the rows of the last.
+migration::Sql<migration::Rows> run_script(migration::PostgresSession& session, const std::string& sql,
+                                           const std::stop_token& stop = {});
+
+}  // namespace syzygy::verify

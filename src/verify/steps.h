@@ -1,0 +1,35 @@
+// steps.h - which SQL builds the current schema, and which is pending. Pure.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "migration/plan/plan.h"
+#include "migration/source/source.h"
+
+namespace syzygy::verify {
+
+struct Steps {
+  std::optional<PlannedStep> dump;
+  std::vector<PlannedStep> applied;  // empty if there is a dump
+  // In the order of a release: the pre-deploy stage, then the rest. If the planner refuses that stage, for example
+  // because a migration has none, in the directory's order.
+  std::vector<PlannedStep> pending;
+  std::vector<StepId> not_in_directory;  // applied ones, which the rebuilt schema lacks
+};
+
+// The ids up to and including `last`; none for "zero". Error: STEP_UNKNOWN.
+Result<std::vector<std::string>> ids_up_to(const std::vector<Migration>& directory, const std::string& last);
+
+// Reads the plain output of pg_dump --schema-only. Errors: those of split_statements().
+Result<PlannedStep> read_dump(std::string text, const std::string& path);
+
+// Uses only the stages, flags and `quit` of `request`. Errors: those of make_plan().
+Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<std::string>& applied,
+                           std::optional<PlannedStep> dump, const PlanRequest& request);
+
+}  // namespace syzygy::verify

@@ -1,0 +1,43 @@
+// What syzygy verify reads: a statement with the server's answers to it, and a plan.
+#include <array>
+#include <string>
+
+#include "target.h"
+#include "verify/plan_facts.h"
+#include "verify/repair.h"
+
+namespace syzygy::fuzz {
+namespace {
+
+// Three bytes that choose the server's answers, and the statement.
+SYZYGY_FUZZ_TARGET(repair) {
+  constexpr std::array kStates{"42601", "42803", "42P18", "42725", "42703"};
+  Choices choices(input);
+  const std::size_t state = choices.byte();
+  const std::size_t offset = choices.byte();
+  const std::size_t succeeds_at = choices.byte();
+  std::size_t attempts = 0;
+  std::string last;
+  const auto form = verify::repair(std::string(choices.rest()), [&](const verify::Preparable& trial) {
+    last = trial.text;
+    std::optional<verify::Refusal> refusal;
+    if (++attempts != succeeds_at) refusal = verify::Refusal{kStates[(state + attempts / 4) % kStates.size()], "$1"};
+    if (refusal && offset != 0) refusal->offset = offset * attempts % (trial.text.size() + 1);
+    return refusal;
+  });
+  require(attempts <= verify::kRepairAttemptsMax, "the attempts are limited", input);
+  require(form.has_value() == (succeeds_at != 0 && attempts >= succeeds_at), "only the server accepts a statement",
+          input);
+  if (form) require(attempts == succeeds_at && form->text == last, "the result is what was prepared last", input);
+}
+
+SYZYGY_FUZZ_TARGET(plan_facts) {
+  const auto facts = verify::read_plan_facts(input);
+  if (!facts) return;
+  for (const auto& scan : facts->scans)
+    require(facts->tables.contains(scan.second.table), "a scanned table is listed", input);
+  for (const auto& insert : facts->inserts) require(facts->tables.contains(insert.table), "so is a written one", input);
+}
+
+}  // namespace
+}  // namespace syzygy::fuzz
