@@ -1,0 +1,1 @@
+"""syzygy verify, against real servers and real clients."""
