@@ -30,6 +30,7 @@ import distance_row
 import load_rows
 import round_rows
 import stall_row
+import verify_row
 from figures import Bench, Failed
 
 
@@ -50,6 +51,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
         "lint": lambda: client_rows.lint(bench),
+        "verify": lambda: verify_row.verify(bench),
         "idle": lambda: load_rows.idle(bench),
         "presences": lambda: load_rows.presences(bench),
         "replicas barrier 3": lambda: round_rows.replicated_barrier(bench, 3, 200),
