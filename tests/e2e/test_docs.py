@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Dict, List, Set, Tuple
 
 from tests.e2e.support.cli import all_flags_of_syzygy, commands_of, flags_in, help_of
+from tests.e2e.support.postgres import Postgres
 from tests.e2e.support.processes import BOUND, ScratchDirectory, free_port
 from tests.e2e.support.reference import reference_page
 
@@ -161,6 +162,9 @@ class DocsTest(unittest.TestCase):
             f"exec > ../output-{index} 2>&1\n{content}" for index, (language, content) in enumerate(blocks) if language == "sh"
         )
         here, env = self.empty_directory()
+        scratch = Postgres()
+        self.addCleanup(scratch.close)
+        env["SYZYGY_SCRATCH"] = scratch.url
         # The final `wait` also checks that the tutorial stops every process that it starts.
         shell = subprocess.Popen(["bash", "-ec", script + "wait\n"], cwd=here, env=env, start_new_session=True)
         with suppress(subprocess.TimeoutExpired):
