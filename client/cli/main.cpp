@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <new>
 #include <set>
 #include <string>
 
@@ -17,10 +18,29 @@
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
+#include "migration/sql/postgres_parser.h"
 
 namespace {
 
 syzygy::StopSource* stop_source = nullptr;
+bool changes_nothing = true;  // see only_shows()
+
+int unexpected_exit_code() { return changes_nothing ? syzygy::cli::kExitUsage : syzygy::cli::kExitIndeterminate; }
+
+// Reports it without allocating, and returns the exit code.
+int out_of_memory() {
+  std::fputs(
+      changes_nothing
+          ? "syzygy: out of memory; nothing was applied. Raise this process's memory limit and rerun the command.\n"
+          : "syzygy: out of memory; the command was stopped. Raise this process's memory limit and rerun it.\n",
+      stderr);
+  return unexpected_exit_code();
+}
+
+// The parser would exit with 1, which means that a check has findings.
+extern "C" void on_exit_in_parser() {
+  if (syzygy::is_in_postgres_parser()) ::_exit(out_of_memory());
+}
 
 extern "C" void on_signal(int signal) {
   syzygy::cli::end_if_signalled(signal);
@@ -82,7 +102,6 @@ int not_shown(int code, bool only_shows) {
 
 int run(int argc, char** argv) {
   using namespace syzygy::cli;
-  bool shows = true;
   bool json = false;
   try {
     auto parsed = parse_command_line(argc, argv,
@@ -90,10 +109,10 @@ int run(int argc, char** argv) {
     if (const Ends* ends = std::get_if<Ends>(&parsed)) {
       std::fputs(ends->text.c_str(), ends->code == 0 ? stdout : stderr);
       if (ends->json) print_error_json(ends->code, plain_error(ends->text));
-      return shown() ? ends->code : not_shown(ends->code, shows);
+      return shown() ? ends->code : not_shown(ends->code, changes_nothing);
     }
     const auto& invocation = std::get<Invocation>(parsed);
-    shows = only_shows(invocation);
+    changes_nothing = only_shows(invocation);
     json = invocation.settings.output == "json";
     static syzygy::StopSource stop;
     stop_source = &stop;
@@ -103,13 +122,16 @@ int run(int argc, char** argv) {
     const SignalToken quit(stop);
     const Context context{invocation.settings, reporter, stop, quit.token()};
     const int code = std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
-    return shown() ? code : not_shown(code, shows);
+    return shown() ? code : not_shown(code, changes_nothing);
+  } catch (const std::bad_alloc&) {
+    if (json) print_error_json(unexpected_exit_code(), plain_error("out of memory"));
+    return out_of_memory();
   } catch (const std::exception& error) {
-    if (std::ferror(stdout) != 0) return not_shown(kExitOk, shows);  // fmt::print() throws on a write error
+    if (std::ferror(stdout) != 0) return not_shown(kExitOk, changes_nothing);  // fmt::print() throws on a write error
     std::fprintf(stderr, "syzygy: internal error (%s); the command was stopped. Please report this message as a bug.\n",
                  error.what());
-    if (json) print_error_json(kExitIndeterminate, plain_error(std::string("internal error: ") + error.what()));
-    return kExitIndeterminate;
+    if (json) print_error_json(unexpected_exit_code(), plain_error(std::string("internal error: ") + error.what()));
+    return unexpected_exit_code();
   }
 }
 
@@ -117,5 +139,6 @@ int run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   syzygy::hold_standard_streams();
+  std::atexit(on_exit_in_parser);
   return syzygy::cli::end(run(argc, argv));
 }

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <exception>
+#include <new>
 #include <utility>
 
 #include "base/escaping.h"
@@ -91,9 +93,24 @@ std::string with_negatives(std::string_view answer, const std::string& text) {
   return whole;
 }
 
+thread_local bool inside_libpg_query = false;
+
+// The library returns neither an answer nor an error if it cannot allocate the answer.
+template <class Answer>
+Answer call_parser(Answer (*parser)(const char*), char* Answer::* tree, const std::string& text) {
+  inside_libpg_query = true;
+  const Answer answer = parser(text.c_str());
+  inside_libpg_query = false;
+  const bool exhausted = answer.error == nullptr ? answer.*tree == nullptr
+                                                 : answer.error->message == nullptr ||
+                                                       std::string_view(answer.error->message) == "out of memory";
+  if (exhausted) throw std::bad_alloc();
+  return answer;
+}
+
 template <Parsed (*read)(const char*)>
 Parsed parse_here(const std::string& text) {
-  PgQueryParseResult result = pg_query_parse(text.c_str());
+  PgQueryParseResult result = call_parser(pg_query_parse, &PgQueryParseResult::parse_tree, text);
   const std::string whole = result.error == nullptr ? with_negatives(result.parse_tree, text) : std::string();
   Parsed parsed =
       result.error == nullptr ? read(whole.empty() ? result.parse_tree : whole.c_str()) : refusal(text, *result.error);
@@ -102,7 +119,8 @@ Parsed parse_here(const std::string& text) {
 }
 
 Parsed parse_body_here(const std::string& text) {
-  PgQueryPlpgsqlParseResult result = pg_query_parse_plpgsql(text.c_str());
+  PgQueryPlpgsqlParseResult result =
+      call_parser(pg_query_parse_plpgsql, &PgQueryPlpgsqlParseResult::plpgsql_funcs, text);
   Parsed parsed = result.error == nullptr ? read_answer(result.plpgsql_funcs) : refusal(text, *result.error);
   pg_query_free_plpgsql_parse_result(result);
   return parsed;
@@ -114,6 +132,7 @@ struct Task {
   Parser parser;
   const std::string& text;
   Parsed parsed;
+  std::exception_ptr thrown;
 };
 
 Parsed parse_with(Parser parser, std::string_view text) {
@@ -137,7 +156,7 @@ Parsed parse_with(Parser parser, std::string_view text) {
   static constexpr std::size_t kStackBytes = 256 << 20;
   const std::string copy(text);
   if (copy.size() <= kHereMax) return parser(copy);
-  Task task{parser, copy, JsonTree()};
+  Task task{parser, copy, JsonTree(), nullptr};
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, kStackBytes);
@@ -146,7 +165,11 @@ Parsed parse_with(Parser parser, std::string_view text) {
       &thread, &attributes,
       [](void* given) -> void* {
         auto& mine = *static_cast<Task*>(given);
-        mine.parsed = mine.parser(mine.text);
+        try {
+          mine.parsed = mine.parser(mine.text);
+        } catch (...) {
+          mine.thrown = std::current_exception();
+        }
         return nullptr;
       },
       &task);
@@ -158,10 +181,13 @@ Parsed parse_with(Parser parser, std::string_view text) {
                                      0});
   }
   pthread_join(thread, nullptr);
+  if (task.thrown) std::rethrow_exception(task.thrown);
   return std::move(task.parsed);
 }
 
 }  // namespace
+
+bool is_in_postgres_parser() { return inside_libpg_query; }
 
 std::expected<JsonTree, NotParsed> parse_postgres(std::string_view text) {
   return parse_with(parse_here<read_tree>, text);

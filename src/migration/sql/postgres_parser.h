@@ -41,4 +41,8 @@ std::expected<JsonTree, NotParsed> parse_postgres_script(std::string_view text);
 // body.
 std::expected<JsonTree, NotParsed> parse_plpgsql(std::string_view text);
 
+// Whether this thread is inside libpg_query, which calls exit() if memory runs out while it writes its answer. For an
+// atexit() handler. In all other cases the functions above throw std::bad_alloc.
+bool is_in_postgres_parser();
+
 }  // namespace syzygy
