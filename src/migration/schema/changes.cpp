@@ -114,8 +114,29 @@ void Schema::note_trigger(const Action& action) {
   table->second.update_triggers.insert(std::move(trigger));
 }
 
+void Schema::note_routine(const Action& action) {
+  const std::string key = key_of(action.object);
+  if (action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) {
+    routines_[key].insert_or_assign(action.type, Routine(action));
+  } else if (action.kind == ActionKind::kDrop && !action.type.empty()) {
+    routines_[key].erase(action.type);
+  } else if (takes_away(action)) {
+    routines_.erase(key);
+  }
+}
+
 void Schema::apply(const Action& action) {
   if (action.object.kind == ObjectKind::kTrigger) note_trigger(action);
+  if (action.object.kind == ObjectKind::kFunction) note_routine(action);
+  privileges_.apply(action);
+  if (!any_partition_) return change(action);
+  const KnownIndex* known = action.object.kind == ObjectKind::kIndex ? index(action.object) : nullptr;
+  const ObjectName table = known != nullptr ? known->table : action.on.name.empty() ? action.object : action.on;
+  change(action);
+  recount(table);
+}
+
+void Schema::change(const Action& action) {
   switch (action.kind) {
     case ActionKind::kCreate:
     case ActionKind::kReplace:
@@ -235,6 +256,7 @@ void Schema::create(const Action& action) {
     }
   }
   objects_.insert_or_assign(key, std::move(known));
+  if (is_relation(object.kind) && object.kind != ObjectKind::kIndex) privileges_.create(object);
   if (object.kind == ObjectKind::kTable || object.kind == ObjectKind::kDomain) create_table(action);
   if (object.kind == ObjectKind::kIndex) create_index(action);
 }
@@ -311,10 +333,11 @@ void Schema::create_table(const Action& action) {
       table.add(std::move(copied));
     }
   }
+  if (const auto old = tables_.find(key_of(action.object)); old != tables_.end()) set_share(old->second, {});
   tables_.insert_or_assign(key_of(action.object), std::move(table));
-  if (action.detail == ActionDetail::kPartitionOf) attach(action.object, action.other, action.default_partition);
   if (action.detail == ActionDetail::kInherits) touch(action.other).children.push_back(action.object);
   for (const Action& part : action.parts) alter(part);
+  if (action.detail == ActionDetail::kPartitionOf) attach(action.object, action.other, action.default_partition);
 }
 
 void Schema::drop(const ObjectName& object) {
@@ -352,6 +375,7 @@ void Schema::rename(const Action& action) {
   if (from == to) return;
   if (renamed.kind == ObjectKind::kSchema) assume_anything();  // its objects are not tracked
   revoked_.erase(from);
+  privileges_.rename(action.object, renamed);
   Known moved{.kind = action.object.kind};
   if (const auto known = objects_.find(from); known != objects_.end()) {
     if (!known->second.gone) moved = known->second;
@@ -380,6 +404,7 @@ void Schema::rename(const Action& action) {
         if (known) objects_.insert_or_assign(key_of(index.name), std::move(known.mapped()));
         enter(std::move(index));
       }
+      recount(renamed);
     }
     if (auto index = indexes_.extract(from)) {
       touch(index.mapped().table).count_index(index.mapped(), -1);
@@ -492,12 +517,39 @@ void Schema::alter_domain(const Action& action) {
 }
 
 void Schema::attach(const ObjectName& partition, const ObjectName& parent, bool as_default) {
+  any_partition_ = true;
+  set_share(touch(partition), {});
   touch(partition).parent = parent;
   touch(parent).partitions.insert(key_of(partition));
   if (as_default) touch(parent).default_partition = key_of(partition);
+  recount(partition);
+}
+
+void Schema::set_share(KnownTable& partition, KnownTable::ColumnUses share) {
+  const auto parent = tables_.find(key_of(partition.parent));
+  const KnownTable::ColumnUses old = std::exchange(partition.in_parent, {});
+  if (parent == tables_.end() || !parent->second.partitions.contains(key_of(partition.name))) return;
+  const auto add = [&](const KnownTable::ColumnUses& uses, int times) {
+    for (const auto& [column, use] : uses) {
+      KnownTable::ColumnUse& sum = parent->second.in_partitions[column];
+      sum.indexed += times * use.indexed;
+      sum.computed += times * use.computed;
+      sum.checked += times * use.checked;
+    }
+  };
+  add(old, -1);
+  add(share, 1);
+  partition.in_parent = std::move(share);
+}
+
+void Schema::recount(const ObjectName& table) {
+  const auto found = tables_.find(key_of(table));
+  if (found == tables_.end() || found->second.parent.name.empty()) return;
+  set_share(found->second, found->second.column_uses());
 }
 
 bool Schema::detach(KnownTable& partition) {
+  set_share(partition, {});
   const auto parent = tables_.find(key_of(std::exchange(partition.parent, {})));
   if (parent == tables_.end()) return false;
   parent->second.partitions.erase(key_of(partition.name));

@@ -45,6 +45,19 @@ void KnownTable::count_index(const KnownIndex& index, int by) {
   for (const std::string& column : index.computed_from) indexed[column].computed += by;
 }
 
+KnownTable::ColumnUses KnownTable::column_uses() const {
+  ColumnUses uses;
+  for (const auto& [key, its] : indexed) {
+    const bool any = key.empty() ? its.all > its.computed : its.all > 0 || its.computed > 0;
+    if (any) uses[key] = {.indexed = 1, .computed = its.computed > 0 ? 1 : 0, .checked = 0};
+  }
+  for (const auto& [key, constraint] : constraints) {
+    if (constraint.kind != ConstraintKind::kCheck || !constraint.valid) continue;
+    for (const std::string& checked : constraint.columns) uses[checked].checked = 1;
+  }
+  return uses;
+}
+
 void KnownTable::remove_constraint(std::string_view its_name) {
   const auto found = constraints.find(its_name);
   if (found == constraints.end()) return;

@@ -99,6 +99,17 @@ struct KnownTable {
   // Constraints and unique indexes dropped by the migration `dropped_in`.
   std::map<std::string, KnownConstraint, std::less<>> dropped = {};
   std::size_t dropped_in = 0;
+
+  // How many tables have an index, an expression or partial index, and a valid CHECK on a column.
+  struct ColumnUse {
+    int indexed = 0;
+    int computed = 0;
+    int checked = 0;
+  };
+  using ColumnUses = std::map<std::string, ColumnUse, std::less<>>;  // "": an expression whose columns are not known
+  [[nodiscard]] ColumnUses column_uses() const;                      // of this table alone
+  ColumnUses in_partitions = {};                                     // the sum over its partitions
+  ColumnUses in_parent = {};                                         // its share of its parent's sum
 };
 
 // Looks up a key in one of a table's maps; nullptr if it is absent.

@@ -72,6 +72,15 @@ const KnownTable* Schema::default_partition_of(const ObjectName& name) const {
   return found != tables_.end() ? &found->second : nullptr;
 }
 
+KnownTable::ColumnUse Schema::use_in_partitions(const ObjectName& name, std::string_view column) const {
+  KnownTable::ColumnUse use;
+  const KnownTable* parent = find_table(name);
+  if (parent == nullptr) return use;
+  if (const auto* const its = look_up(parent->in_partitions, column)) use = *its;
+  if (const auto* const any = look_up(parent->in_partitions, "")) use.indexed += any->indexed;
+  return use;
+}
+
 bool Schema::has_index_like(const KnownTable& table, const Action& created) const {
   const auto* const its = created.columns.empty() ? nullptr : look_up(table.indexed, created.columns.front());
   if (its == nullptr || std::ranges::find(created.columns, "") != created.columns.end()) return false;
@@ -101,6 +110,18 @@ std::optional<bool> Schema::is_omittable(const ObjectName& name, std::string_vie
   if (const KnownColumn* known = found->column(column)) return !known->not_null || known->has_default;
   if (found->omittable.contains(column)) return true;
   return std::nullopt;
+}
+
+const std::map<std::string, Routine>& Schema::overloads_of(const ObjectName& routine) const {
+  static const std::map<std::string, Routine> kNoOverloads;
+  const auto found = routines_.find(key_of(routine));
+  return found != routines_.end() ? found->second : kNoOverloads;
+}
+
+const Routine* Schema::routine(const Action& action) const {
+  const auto& overloads = overloads_of(action.object);
+  const auto found = action.type.empty() && overloads.size() == 1 ? overloads.begin() : overloads.find(action.type);
+  return found != overloads.end() ? &found->second : nullptr;
 }
 
 bool Schema::is_stable(const ObjectName& routine) const {
@@ -210,6 +231,11 @@ const std::vector<ObjectName>* Schema::read_by(const ObjectName& view) const {
 }
 
 bool Schema::exists(const ObjectName& object) const { return !object.name.empty() && find(key_of(object)) != nullptr; }
+
+bool Schema::was_dropped(const ObjectName& object) const {
+  const auto found = objects_.find(key_of(object));
+  return found != objects_.end() && found->second.gone;
+}
 
 ObjectKind Schema::kind_of(const ObjectName& object) const {
   const Known* known = find(key_of(object));

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,8 @@
 #include "base/plan.h"
 #include "migration/schema/known_table.h"
 #include "migration/schema/names.h"
+#include "migration/schema/privileges.h"
+#include "migration/schema/routine.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy {
@@ -65,6 +68,8 @@ class Schema {
   // The partitions that migrations attached. Linear in their number.
   [[nodiscard]] std::vector<const KnownTable*> partitions_of(const ObjectName& table) const;
   [[nodiscard]] const KnownTable* default_partition_of(const ObjectName& table) const;
+  // How many of those partitions have each kind of index or CHECK on the column.
+  [[nodiscard]] KnownTable::ColumnUse use_in_partitions(const ObjectName& table, std::string_view column) const;
   // Whether the table has an index with the same columns, predicate and uniqueness as the one being created.
   [[nodiscard]] bool has_index_like(const KnownTable& table, const Action& created) const;
   // Whether a known index or key uses the column, directly or in an expression.
@@ -87,6 +92,10 @@ class Schema {
   [[nodiscard]] bool is_small(const ObjectName& table) const;
   // The actions of a routine's body, or a domain's default; nullptr if no migration defines it.
   [[nodiscard]] const std::vector<Action>* body_of(const ObjectName& routine) const;
+  // The overloads that migrations have defined, by signature.
+  [[nodiscard]] const std::map<std::string, Routine>& overloads_of(const ObjectName& routine) const;
+  // The one that an action such as DROP FUNCTION names; nullptr if it is not known.
+  [[nodiscard]] const Routine* routine(const Action& action) const;
   // Whether the routine has no overloads and is declared STABLE or IMMUTABLE.
   [[nodiscard]] bool is_stable(const ObjectName& routine) const;
   // Whether earlier migrations already revoked everything that this REVOKE on a routine does.
@@ -94,6 +103,7 @@ class Schema {
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
 
+  [[nodiscard]] const Privileges& privileges() const { return privileges_; }
   // Whether a migration has granted privileges on the relation by name, or given it a unique index, since its creation.
   [[nodiscard]] bool is_granted(const ObjectName& relation) const;
   [[nodiscard]] bool is_keyed(const ObjectName& relation) const;
@@ -102,6 +112,7 @@ class Schema {
 
   // Whether a migration created the object and none has dropped it.
   [[nodiscard]] bool exists(const ObjectName& object) const;
+  [[nodiscard]] bool was_dropped(const ObjectName& object) const;    // or renamed, and not created since
   [[nodiscard]] ObjectKind kind_of(const ObjectName& object) const;  // the actual kind if it exists; otherwise as given
   // Whether DROP ... IF EXISTS may find the object.
   [[nodiscard]] bool may_exist(const ObjectName& object) const;
@@ -154,6 +165,7 @@ class Schema {
   [[nodiscard]] const Known* find(const std::string& key) const;
   [[nodiscard]] Use use_of(const std::string& key) const;
   KnownTable& touch(const ObjectName& name);  // registers the table as at least partly known
+  void change(const Action& action);
   void create(const Action& action);
   void create_table(const Action& action);
   void create_index(const Action& action);
@@ -170,6 +182,10 @@ class Schema {
   void alter_domain(const Action& action);
   void note_rights(const Action& action);
   void note_trigger(const Action& action);
+  void note_routine(const Action& action);
+  // Replaces the partition's share of its parent's KnownTable::in_partitions.
+  void set_share(KnownTable& partition, KnownTable::ColumnUses share);
+  void recount(const ObjectName& table);
   void attach(const ObjectName& partition, const ObjectName& parent, bool as_default);
   bool detach(KnownTable& partition);  // returns whether it was the default partition
   void retype(const ObjectName& was, const ObjectName& is);
@@ -184,6 +200,9 @@ class Schema {
   std::set<std::string, std::less<>> domains_;  // those with constraints
   // By routine: the signatures and roles whose EXECUTE was revoked.
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
+  std::unordered_map<std::string, std::map<std::string, Routine>> routines_;  // by key_of() and signature
+  Privileges privileges_;
+  bool any_partition_ = false;
   bool unnamed_indexes_ = false;  // some indexes may have generated names that were not guessed
   Others others_ = Others::kNothing;
   std::size_t migration_ = 1;

@@ -223,12 +223,9 @@ TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   if (schema.is_computed_with(action.object, action.part)) return TypeWork::kComputedIndexes;
   const KnownTable* table = schema.table(action.object);
   if (table != nullptr && table->partitioned && indexed) return TypeWork::kPartitions;
-  for (const KnownTable* partition : schema.partitions_of(action.object)) {
-    const bool reindexes = (collates || change.reindexes) && schema.is_indexed(partition->name, action.part);
-    if (reindexes || schema.is_computed_with(partition->name, action.part) ||
-        schema.check_on(partition->name, action.part) != nullptr) {
-      return TypeWork::kPartitions;
-    }
+  const KnownTable::ColumnUse below = schema.use_in_partitions(action.object, action.part);
+  if (((collates || change.reindexes) && below.indexed > 0) || below.computed > 0 || below.checked > 0) {
+    return TypeWork::kPartitions;
   }
   return schema.check_on(action.object, action.part) != nullptr ? TypeWork::kChecks : TypeWork::kNone;
 }

@@ -61,6 +61,12 @@ bool is_setting(Dialect dialect, std::string_view statement, const Analysis& ana
                   (word->is("SELECT") && analysis.actions.back().kind == ActionKind::kSession));  // set_config()
 }
 
+bool is_temporary(const Action& action) {
+  const bool creates = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace;
+  return creates &&
+         (action.temporary || (action.object.kind == ObjectKind::kFunction && action.object.schema == "pg_temp"));
+}
+
 bool is_of_catalogue(const ObjectName& relation) {
   return relation.schema == "information_schema" || relation.name.starts_with("pg_");
 }

@@ -205,19 +205,24 @@ struct Action {
   bool identity = false;                          // the added column, or what is set, is an identity
   bool serial = false;                            // the added column's type is serial, bigserial, smallserial
   std::vector<std::string> columns;  // of a constraint, index ("" for an expression), CHECK or view; an enum's values;
-                                     // the schemas of SET search_path
+                                     // the schemas of SET search_path; a routine's input parameters
   bool null_passes = false;          // a CHECK passes if all `columns` are NULL; a foreign or unique key if any is
   std::vector<std::string> spared_by;      // a unique index also passes if one of these is NULL: (lower(c)), WHERE c
   std::string only_not_null;               // the column c, if the whole constraint is CHECK (c IS NOT NULL)
   std::string check;                       // a CHECK's condition, or an index's WHERE, as implies() reads it
   std::vector<std::string> found_by;       // the columns that the WHERE over one table compares with constants
   std::vector<std::string> computed_from;  // the columns that PARTITION BY names, or an index's expressions and WHERE
-  std::vector<std::string> casts;          // the intermediate types of a USING that only casts
-  std::vector<std::string> roles;          // the roles that gain or lose privileges; "" is PUBLIC
-  bool reads_rows = false;    // it is a query, or writes the result of one, on relations other than `object`
-  ObjectName other;           // the referenced table, the partition, or the LIKE or parent table
-  std::string using_index;    // ADD CONSTRAINT ... USING INDEX
-  std::vector<Action> parts;  // a new table's or column's elements; column lists; a body's actions
+  std::vector<std::string> filtered_by;    // the columns by which an UPDATE or DELETE selects its rows
+  std::string fills_nulls;                 // the column c of UPDATE ... WHERE c IS NULL, if nothing bounds the rows
+  std::string returns;                     // a routine's result type, with its output parameters
+  std::uint16_t arguments_min = 0;         // in a call of the routine
+  std::uint16_t arguments_max = 0;
+  std::vector<std::string> casts;  // the intermediate types of a USING that only casts
+  std::vector<std::string> roles;  // the roles that gain or lose privileges; "" is PUBLIC
+  bool reads_rows = false;         // it is a query, or writes the result of one, on relations other than `object`
+  ObjectName other;                // the referenced table, the partition, or the LIKE or parent table
+  std::string using_index;         // ADD CONSTRAINT ... USING INDEX
+  std::vector<Action> parts;       // a new table's or column's elements; column lists; a body's actions
   // Of a trigger that fires on UPDATE: the columns of UPDATE OF, or none if every UPDATE fires it.
   std::optional<std::vector<std::string>> fires_on_update;
   std::size_t position = 0;  // its index among the statement's subcommands or objects; see offset_of()
@@ -263,6 +268,9 @@ std::size_t offset_of(Dialect dialect, std::string_view statement, const Action&
 
 // Whether the statement is SET, RESET or SELECT set_config(), which affect later statements.
 bool is_setting(Dialect dialect, std::string_view statement, const Analysis& analysis);
+
+// Whether the action creates an object that ends with the session.
+bool is_temporary(const Action& action);
 
 // pg_class, information_schema.columns ...
 bool is_of_catalogue(const ObjectName& relation);

@@ -68,7 +68,9 @@ void read_change(const JsonValue& node, Analysis& analysis) {
   if (kind != ActionKind::kInsert && alone) change.found_by = found_by(child(node, "whereClause"));
   change.whole_table =
       (kind == ActionKind::kUpdate || kind == ActionKind::kDelete) && !node.contains("whereClause") && alone;
+  if (kind != ActionKind::kInsert) change.filtered_by = filtered_by(node);
   if (kind == ActionKind::kUpdate) {
+    change.fills_nulls = null_filled_by(node);
     for (const auto& target : list(node, "targetList")) {
       change.columns.push_back(text(child(target, "ResTarget"), "name"));
     }

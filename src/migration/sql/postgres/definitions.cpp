@@ -7,6 +7,8 @@
 namespace syzygy::postgres {
 namespace {
 
+constexpr std::size_t kArgumentsMax = 100;  // PostgreSQL's FUNC_MAX_ARGS
+
 void read_alter_domain(const JsonValue& node, Analysis& analysis) {
   const ObjectName domain = qualified(list(node, "typeName"), ObjectKind::kDomain);
   const std::string type = text(node, "subtype");
@@ -86,15 +88,30 @@ void read_alter_function(const JsonValue& node, Analysis& analysis) {
 void read_function(const JsonValue& node, Analysis& analysis) {
   Action action = act(flag(node, "replace") ? ActionKind::kReplace : ActionKind::kCreate,
                       qualified(list(node, "funcname"), ObjectKind::kFunction));
+  const auto& result = child(node, "returnType");
+  action.returns = (flag(result, "setof") ? "setof " : "") + type_name(result);
   std::vector<std::string> types;
+  std::size_t required = 0;
+  std::size_t accepted = 0;
   for (const auto& item : list(node, "parameters")) {
     const auto& parameter = child(item, "FunctionParameter");
-    const std::string mode = text(parameter, "mode");
-    if (mode != "FUNC_PARAM_OUT" && mode != "FUNC_PARAM_TABLE") types.push_back(type_name(child(parameter, "argType")));
+    const std::string_view mode = view(parameter, "mode");
+    const std::string type = type_name(child(parameter, "argType"));
+    const bool input = mode != "FUNC_PARAM_OUT" && mode != "FUNC_PARAM_TABLE";
+    if (!input || mode == "FUNC_PARAM_INOUT") action.returns += ", " + text(parameter, "name") + " " + type;
+    if (input) {
+      types.push_back(type);
+      action.columns.push_back(text(parameter, "name"));
+    }
+    if (!input && !flag(node, "is_procedure")) continue;  // CALL also passes the output parameters
+    if (!parameter.contains("defexpr")) ++required;
+    accepted += mode == "FUNC_PARAM_VARIADIC" ? kArgumentsMax : 1;
   }
   action.type = signature(types);
+  action.arguments_min = static_cast<std::uint16_t>(std::min(required, kArgumentsMax));
+  action.arguments_max = static_cast<std::uint16_t>(std::min(accepted, kArgumentsMax));
   action.default_kind = declared_volatility(list(node, "options"));
-  if (type_name(child(node, "returnType")) == "trigger") action.detail = ActionDetail::kTriggerFunction;
+  if (type_name(result) == "trigger") action.detail = ActionDetail::kTriggerFunction;
   analysis.actions.push_back(std::move(action));
 }
 

@@ -50,8 +50,15 @@ void read_grant(const JsonValue& node, Analysis& analysis) {
   if (analysis.actions.empty()) analysis.actions.push_back(std::move(made));
 }
 
-void read_default_privileges(const JsonValue&, Analysis& analysis) {
-  analysis.actions.push_back(act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges));
+// `roles` and `columns` are set only for a GRANT on tables and views.
+void read_default_privileges(const JsonValue& node, Analysis& analysis) {
+  Action action = act(ActionKind::kAlterOther, {}, ActionDetail::kDefaultPrivileges);
+  if (const auto& grant = child(node, "action"); flag(grant, "is_grant") && view(grant, "objtype") == "OBJECT_TABLE") {
+    for (const auto& who : list(grant, "grantees")) action.roles.push_back(text(child(who, "RoleSpec"), "rolename"));
+    for (const auto& right : list(grant, "privileges"))
+      action.columns.push_back(text(child(right, "AccessPriv"), "priv_name"));
+  }
+  analysis.actions.push_back(std::move(action));
 }
 
 void read_create_role(const JsonValue& node, Analysis& analysis) {

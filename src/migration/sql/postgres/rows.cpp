@@ -1,6 +1,7 @@
 #include "migration/sql/postgres/rows.h"
 
 #include <algorithm>
+#include <set>
 
 namespace syzygy::postgres {
 namespace {
@@ -72,7 +73,57 @@ void take_subqueries(const JsonValue& values, Action& action) {
   if (!keyed) action.found_by.clear();
 }
 
+// The first column that the condition tests with IS NULL, looking through AND and OR.
+std::string tested_for_null(const JsonValue& condition) {
+  if (const auto& test = child(condition, "NullTest"); view(test, "nulltesttype") == "IS_NULL") {
+    return column_of(child(test, "arg"));
+  }
+  const auto& joined = child(condition, "BoolExpr");
+  if (view(joined, "boolop") == "NOT_EXPR") return {};
+  for (const auto& part : list(joined, "args")) {
+    if (std::string column = tested_for_null(part); !column.empty()) return column;
+  }
+  return {};
+}
+
+// Whether the condition requires a range or, unless it `joins` tables, equality with something that is not a constant.
+bool bounds_rows(const JsonValue& condition, bool joins) {
+  if (const auto& joined = child(condition, "BoolExpr"); view(joined, "boolop") == "AND_EXPR") {
+    return std::ranges::any_of(list(joined, "args"), [&](const JsonValue& part) { return bounds_rows(part, joins); });
+  }
+  const auto& compared = child(condition, "A_Expr");
+  const JsonValue& name = list(compared, "name");
+  const std::string_view sign = name.empty() ? std::string_view() : view_of(name.back());
+  if (sign == "<" || sign == "<=" || sign == ">" || sign == ">=" || sign.starts_with("BETWEEN")) return true;
+  return sign == "=" && !joins && !is_constant(child(compared, "lexpr")) && !is_constant(child(compared, "rexpr"));
+}
+
 }  // namespace
+
+std::vector<std::string> filtered_by(const JsonValue& change) {
+  std::set<std::string> columns;
+  for (const char* clause : {"whereClause", "withClause"}) {
+    if (!change.contains(clause)) continue;
+    child(change, clause).walk([&](std::string_view key, const JsonValue& found) {
+      if (key == "ColumnRef" && !list(found, "fields").empty()) columns.insert(string_of(list(found, "fields").back()));
+      return view(found, "nulltesttype") != "IS_NOT_NULL";
+    });
+  }
+  columns.erase("");  // *
+  return {columns.begin(), columns.end()};
+}
+
+std::string null_filled_by(const JsonValue& update) {
+  const auto& where = child(update, "whereClause");
+  std::string column = tested_for_null(where);
+  if (column.empty() || bounds_rows(where, update.contains("fromClause"))) return {};
+  bool limited = false;
+  update.walk([&](std::string_view key, const JsonValue&) {
+    limited = limited || key == "limitCount";
+    return key != "ResTarget";  // a LIMIT in an assigned value bounds nothing
+  });
+  return limited ? std::string() : column;
+}
 
 std::vector<std::string> found_by(const JsonValue& condition) {
   std::vector<std::string> columns;

@@ -11,6 +11,11 @@ namespace syzygy::postgres {
 
 // The columns that the condition requires to equal constants: "a = 1 AND b IN (2, 3)".
 std::vector<std::string> found_by(const JsonValue& condition);
+// The columns, of any relation, that the WHERE and WITH of an UPDATE or DELETE name, other than in IS NOT NULL.
+std::vector<std::string> filtered_by(const JsonValue& change);
+// A column that the WHERE of an UPDATE tests with IS NULL. Empty if there is none, or if a range, a LIMIT or a variable
+// may bound the rows, as in a batch.
+std::string null_filled_by(const JsonValue& update);
 // False for every row: WHERE false, WHERE 1 = 0.
 bool is_never(const JsonValue& condition);
 // Sets Action::reads_rows and Action::found_by for an action that consumes this SelectStmt's rows.

@@ -1,0 +1,142 @@
+#include "migration/schema/privileges.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/schema/names.h"
+
+namespace syzygy {
+namespace {
+
+// ALL TABLES does not include sequences, although they share a namespace.
+std::string key_of_all_like(const ObjectName& object) {
+  return (object.kind == ObjectKind::kSequence ? "S" : "") + key_of({object.kind, object.schema, ""});
+}
+
+std::string record_key(const ObjectName& object) {
+  return object.name.empty() ? key_of_all_like(object) : key_of(object);
+}
+
+std::string on_whole_object(const std::string& privilege) { return privilege.substr(0, privilege.find('(')); }
+
+Privileges::Set all_privileges_on(ObjectKind kind) {
+  switch (kind) {
+    case ObjectKind::kTable:
+      return {"select", "insert", "update", "delete", "truncate", "references", "trigger"};
+    case ObjectKind::kSequence:
+      return {"usage", "select", "update"};
+    case ObjectKind::kSchema:
+      return {"usage", "create"};
+    case ObjectKind::kDatabase:
+      return {"create", "connect", "temporary"};
+    default:
+      return {"usage"};
+  }
+}
+
+bool names_all(const Action& action) { return action.columns.empty() && action.parts.empty(); }
+
+Privileges::Set privileges_named_by(const Action& action, ObjectKind kind) {
+  if (kind == ObjectKind::kFunction) return {"execute" + action.type};
+  if (names_all(action)) return all_privileges_on(kind);
+  // Action::columns lists a privilege even if it is limited to columns.
+  std::multiset<std::string> whole(action.columns.begin(), action.columns.end());
+  Privileges::Set named;
+  for (const Action& part : action.parts) {
+    if (const auto listed = whole.find(part.part); listed != whole.end()) whole.erase(listed);
+    for (const char* privilege : {"select", "insert", "update", "references"}) {
+      if (!part.part.empty() && part.part != privilege) continue;
+      for (const std::string& column : part.columns) named.insert(std::string(privilege) + "(" + column + ")");
+    }
+  }
+  named.insert(whole.begin(), whole.end());
+  return named;
+}
+
+}  // namespace
+
+bool is_revoke(const Action& action) {
+  return action.kind == ActionKind::kRestrict && action.detail == ActionDetail::kRevoke;
+}
+
+void Privileges::apply(const Action& action) {
+  if (action.roles.empty()) return;
+  if (action.detail == ActionDetail::kDefaultPrivileges) {
+    for (const std::string& role : action.roles) defaults_[role].merge(privileges_named_by(action, ObjectKind::kTable));
+    return;
+  }
+  const bool grants = action.kind == ActionKind::kGrant;
+  if (!grants && !is_revoke(action)) return;
+  const Set named = privileges_named_by(action, action.on.kind);
+  ++clock_;
+  for (const std::string& role : action.roles) {
+    Changes& changes = records_[record_key(action.on)].roles[role];
+    for (const std::string& privilege : named) changes[privilege] = {clock_, grants};
+    if (grants) in_schema_[key_of_all_like(action.on) + role].insert(named.begin(), named.end());
+  }
+}
+
+void Privileges::create(const ObjectName& object) { records_.insert_or_assign(key_of(object), Record{++clock_, {}}); }
+
+void Privileges::rename(const ObjectName& from, const ObjectName& to) {
+  auto moved = records_.extract(key_of(from));
+  records_.insert_or_assign(key_of(to), moved ? std::move(moved.mapped()) : Record{});
+}
+
+const Privileges::Record& Privileges::record(const std::string& key) const {
+  static const Record kNone{};
+  const auto found = records_.find(key);
+  return found != records_.end() ? found->second : kNone;
+}
+
+bool Privileges::knows(const ObjectName& object) const { return records_.contains(record_key(object)); }
+
+std::set<std::string> Privileges::roles_of(const ObjectName& object) const {
+  std::set<std::string> roles;
+  for (const std::string& key : {record_key(object), key_of_all_like(object)}) {
+    for (const auto& entry : record(key).roles) roles.insert(entry.first);
+  }
+  return roles;
+}
+
+Privileges::Set Privileges::held(const ObjectName& object, const std::string& role) const {
+  const Record& own = record(record_key(object));
+  Changes last;
+  for (const Record* one : {&own, &record(key_of_all_like(object))}) {
+    const auto changes = one->roles.find(role);
+    if (changes == one->roles.end()) continue;
+    for (const auto& [privilege, change] : changes->second) {
+      if (change.at > own.created && change.at > last[privilege].at) last[privilege] = change;
+    }
+  }
+  Set granted;
+  for (const auto& [privilege, change] : last) {
+    // A REVOKE on the table also revokes the privilege on each column.
+    const auto whole = last.find(on_whole_object(privilege));
+    const bool revoked = whole != last.end() && !whole->second.granted && whole->second.at > change.at;
+    if (change.granted && !revoked) granted.insert(privilege);
+  }
+  return granted;
+}
+
+Privileges::Set Privileges::by_default(const std::string& role) const {
+  const auto found = defaults_.find(role);
+  return found != defaults_.end() ? found->second : Set{};
+}
+
+Privileges::Set Privileges::taken_by(const Action& revoke, const std::string& role) const {
+  Set known;
+  if (names_all(revoke) && revoke.on.kind != ObjectKind::kFunction) {
+    known = held(revoke.on, role);
+    const auto anywhere = in_schema_.find(key_of_all_like(revoke.on) + role);
+    if (revoke.on.name.empty() && anywhere != in_schema_.end()) known = anywhere->second;
+    if (!known.empty() && revoke.on.kind == ObjectKind::kTable) known.merge(by_default(role));
+  }
+  return known.empty() ? privileges_named_by(revoke, revoke.on.kind) : known;
+}
+
+bool Privileges::covers(const Set& set, const std::string& privilege) {
+  return set.contains(privilege) || set.contains(on_whole_object(privilege));
+}
+
+}  // namespace syzygy
