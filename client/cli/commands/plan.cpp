@@ -28,7 +28,7 @@ json::object as_json(const PlannedStep& step) {
           {"name", step.name},
           {"file", step.file},
           {"direction", to_string(step.step.direction)},
-          {"stage", to_string(step.step.stage)},
+          {"stage", to_string(step.decision.stage)},
           {"source", to_string(step.decision.source)},
           {"why", step.decision.why},
           {"atomic", step.step.atomic},
@@ -103,7 +103,7 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
   for (const PlannedStep& step : plan.steps) width = std::min<std::size_t>(60, std::max(width, named(step).size()));
   for (const PlannedStep& step : plan.steps) {
     fmt::print("  {:<5} {:<{}} {:<12} {}  {}\n", to_string(step.step.direction), named(step), width,
-               to_string(step.step.stage), step.step.atomic ? "in a transaction     " : "outside a transaction",
+               to_string(step.decision.stage), step.step.atomic ? "in a transaction     " : "outside a transaction",
                shown(step.decision.why));
   }
   for (const HeldBack& back : plan.held_back) fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));

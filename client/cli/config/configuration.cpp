@@ -48,7 +48,27 @@ std::string read_stage_group(const std::string& name, const toml::node& node, St
   return {};
 }
 
-// [stages] of syzygy.toml: new_constraint, [stages.override], [stages.fallback] and [stages.group.NAME].
+// [stages.function]: NAME or "SCHEMA.NAME" = stage.
+std::string read_function_stages(const toml::node& node, std::map<std::string, Stage>& functions) {
+  const toml::table* table = node.as_table();
+  if (table == nullptr)
+    return "[stages.function] in syzygy.toml is not a table; write it as a section of key = value lines";
+  for (const auto& [key, value] : *table) {
+    std::string_view name = key.str();
+    const auto stage = stage_of(value);
+    if (!stage) {
+      return "[stages.function] " + std::string(name) + " in syzygy.toml must be \"pre_deploy\" or \"post_deploy\"" +
+             (value.is_table() ? "; quote a name that has a schema: \"schema.name\" = ..." : "");
+    }
+    if (constexpr std::string_view kPublic = "public."; name.starts_with(kPublic)) name.remove_prefix(kPublic.size());
+    if (functions.try_emplace(std::string(name), *stage).first->second != *stage) {
+      return "[stages.function] in syzygy.toml gives " + std::string(name) + " two stages; remove one of them";
+    }
+  }
+  return {};
+}
+
+// [stages] of syzygy.toml: new_constraint, data, and the tables function, override, fallback and group.NAME.
 std::string read_stages(const toml::table& file, StageRules& rules) {
   const toml::node* node = file.get("stages");
   if (node == nullptr) return {};
@@ -63,6 +83,11 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
       const auto stage = stage_of(value);
       if (!stage) return wrong(key);
       rules.new_constraint = *stage;
+    } else if (key == "data") {
+      rules.data = stage_of(value);
+      if (!rules.data) return wrong(key);
+    } else if (key == "function") {
+      if (std::string why = read_function_stages(value, rules.functions); !why.empty()) return why;
     } else if (key == "override" || key == "fallback") {
       const toml::table* table = value.as_table();
       if (table == nullptr)
@@ -90,7 +115,7 @@ std::string read_stages(const toml::table& file, StageRules& rules) {
       }
     } else {
       return "[stages] " + key +
-             " in syzygy.toml is not known; valid keys are override, fallback, group, new_constraint";
+             " in syzygy.toml is not known; valid keys are override, fallback, group, new_constraint, data, function";
     }
   }
   return {};

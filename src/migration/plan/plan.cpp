@@ -79,7 +79,10 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   if (takes_any(decision)) {
     decision.stage = asked == PlanStage::kPostDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
   }
-  planned.step = {std::move(id), direction, decision.stage, script.content, read.mode.atomic};
+  // Released clients run such a migration as unknown in a plan for both stages, and the plan hash must equal theirs.
+  const bool unstaged = asked == PlanStage::kAll && decision.source == StageSource::kContext;
+  planned.step = {std::move(id), direction, unstaged ? Stage::kUnknown : decision.stage, script.content,
+                  read.mode.atomic};
   planned.name = migration.name;
   planned.file = script.path;
   const TransactionMode mode = read.mode;
@@ -668,7 +671,8 @@ class Planner {
       return std::unexpected(
           StageQuestion{stage_, {{&migration, &decision}}, migration.id}.ask(request_.command_flags));
     }
-    return StageDecision{inverse(decision.stage), StageSource::kInverse,
+    const StageSource source = decision.source == StageSource::kContext ? decision.source : StageSource::kInverse;
+    return StageDecision{inverse(decision.stage), source,
                          "reverts a migration that is " + std::string(to_string(decision.stage)) + ", " + decision.why};
   }
 

@@ -140,9 +140,7 @@ class Classifier {
       classified.actions[static_cast<std::size_t>(action - analysis.actions.data())] = look(*action);
     }
     schema_.note_readers(analysis);
-    Sum sum;
-    for (const ClassifiedAction& one : classified.actions) sum.add(one.classification);
-    classified.whole = sum.total();
+    classified.whole = combined(classified.actions);
     ++statement_;
     return classified;
   }
@@ -166,10 +164,44 @@ class Classifier {
     classified.recreated = lookahead_.is_recreated(action);
     classified.restored = action.kind == ActionKind::kDropConstraint && is_added_again(action);
     classified.classification = classify(action, classified.use);
+    if (const Verdict verdict = classified.classification.verdict; classified.use == Use::kInUse) {
+      classified.given_back = lookahead_.grants_again(action, schema_.privileges()) || is_superseded(action);
+      classified.changes_rows = verdict == Verdict::kAmbiguous && changes_only_rows(action);
+      classified.restricts = restricts(action, verdict);
+    }
     if (witness_) witness_(action, action, statement_, classified);
     schema_.apply(action);
     if (action.constraint != ConstraintKind::kNone && classified.use == Use::kInUse) note_relied_on(action);
     return classified;
+  }
+
+  // The transaction that drops a routine creates one that old code can call in the same way. Its dependents and
+  // privileges would not come back.
+  [[nodiscard]] bool is_superseded(const Action& action) const {
+    if (action.kind != ActionKind::kDrop || action.object.kind != ObjectKind::kFunction || action.cascade) return false;
+    const Action* again = lookahead_.restored_by(action);
+    const Routine* old = schema_.routine(action);
+    return again != nullptr && old != nullptr && creates(*again) && Routine(*again).accepts_calls_of(*old) &&
+           schema_.privileges().roles_of(action.object).empty();
+  }
+
+  // DELETE without WHERE counts as TRUNCATE.
+  [[nodiscard]] bool changes_only_rows(const Action& action) const {
+    if (action.kind != ActionKind::kUpdate) {
+      return action.kind == ActionKind::kInsert || (action.kind == ActionKind::kDelete && !action.whole_table);
+    }
+    return std::ranges::all_of(action.columns, [&](const std::string& column) {
+      return schema_.use_of_column(action.object, column) == Use::kInUse;
+    });
+  }
+
+  [[nodiscard]] bool restricts(const Action& action, Verdict verdict) const {
+    if (action.kind == ActionKind::kSetNotNull) return verdict == Verdict::kPostDeploy;
+    const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex &&
+                       action.constraint != ConstraintKind::kNone;
+    if (!index && action.kind != ActionKind::kAddConstraint) return false;
+    return verdict == Verdict::kPostDeploy || (verdict == Verdict::kPreDeploy && new_constraint_ == Stage::kPreDeploy &&
+                                               !old_code_keeps(action, index ? action.on : action.object));
   }
 
   // Records the new columns that must stay NULL for old code to satisfy the constraint.
@@ -617,6 +649,12 @@ class Classifier {
 };
 
 }  // namespace
+
+Classification combined(const std::vector<ClassifiedAction>& actions) {
+  Sum sum;
+  for (const ClassifiedAction& one : actions) sum.add(one.classification);
+  return sum.total();
+}
 
 std::vector<ClassifiedStatement> classify(const std::vector<Analysis>& migration, bool no_transaction,
                                           Stage new_constraint, Schema& schema, const Witness& witness) {

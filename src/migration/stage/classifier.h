@@ -36,12 +36,20 @@ struct ClassifiedAction {
   Use use = Use::kInUse;   // of the action's object
   bool recreated = false;  // the migration drops and recreates the object
   bool restored = false;   // a constraint that is dropped and re-added unchanged
+  // Evidence for context.h.
+  bool given_back = false;    // its transaction grants again what it revokes, or replaces the routine compatibly
+  bool changes_rows = false;  // it is ambiguous only because it changes rows in use, and fills no new column
+  bool restricts = false;     // a constraint, unique index or NOT NULL that old code may violate
+  bool prepared = false;      // a restriction that follows its cleanup; only read_in_context() sets it
 };
 
 struct ClassifiedStatement {
   Classification whole;
   std::vector<ClassifiedAction> actions;  // parallel to Analysis::actions
 };
+
+// The classification of a statement with these actions.
+Classification combined(const std::vector<ClassifiedAction>& actions);
 
 // Called for each action after it is classified and before it is applied to the schema. `outer` is the statement's own
 // action: the same one, or the call of the routine whose body contains it.

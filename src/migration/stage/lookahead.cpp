@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/schema/names.h"
+#include "migration/stage/transaction.h"
 
 namespace syzygy {
 namespace {
@@ -62,6 +63,11 @@ Lookahead::Lookahead(const std::vector<Analysis>& migration, bool no_transaction
     if (action.kind == ActionKind::kRestrict && action.detail == ActionDetail::kEnableRowSecurity)
       secured_.insert(key_of(action.object));
     if (action.kind == ActionKind::kGrant) granted_.insert(key_of(action.on));
+    if (action.kind == ActionKind::kGrant || is_revoke(action)) {
+      Privileges& net = net_privileges_[moment.transaction];
+      net.apply(action);
+      if (is_revoke(action)) revokes_.emplace(&action, moment.transaction);
+    }
     if (makes(action) && action.constraint == ConstraintKind::kUnique) keyed_.insert(key_of(action.on));
   }
   // If nothing is dropped or renamed, nothing can be recreated.
@@ -77,17 +83,9 @@ Lookahead::Lookahead(const std::vector<Analysis>& migration, bool no_transaction
 
 std::vector<Lookahead::Moment> Lookahead::moments_of(const std::vector<Analysis>& migration, bool no_transaction) {
   std::vector<Moment> moments;
-  std::size_t transaction = 0;
-  bool begun = false;
-  for (const Analysis& analysis : migration) {
-    const ActionKind first = analysis.actions.empty() ? ActionKind::kUnknown : analysis.actions.front().kind;
-    if (first == ActionKind::kBegin) begun = true;
-    if (no_transaction && !begun) ++transaction;
-    for (const Action* action : in_order(analysis)) moments.push_back({action, &analysis, transaction});
-    if (first == ActionKind::kCommit || first == ActionKind::kRollback) {
-      begun = false;
-      if (no_transaction) ++transaction;
-    }
+  const std::vector<std::size_t> transactions = transactions_of(migration, no_transaction);
+  for (std::size_t i = 0; i < migration.size(); ++i) {
+    for (const Action* action : in_order(migration[i])) moments.push_back({action, &migration[i], transactions[i]});
   }
   return moments;
 }
@@ -279,6 +277,16 @@ bool Lookahead::takes_place_of_dropped(const ObjectName& object) const {
 
 bool Lookahead::grants(const ObjectName& relation) const {
   return granted_.contains(key_of(relation)) || granted_.contains(key_of({relation.kind, relation.schema, ""}));
+}
+
+bool Lookahead::grants_again(const Action& revoke, const Privileges& before) const {
+  const auto transaction = revokes_.find(&revoke);
+  if (transaction == revokes_.end() || revoke.roles.empty()) return false;
+  return std::ranges::all_of(revoke.roles, [&](const std::string& role) {
+    const Privileges::Set kept = net_privileges_.at(transaction->second).held(revoke.on, role);
+    return std::ranges::all_of(before.taken_by(revoke, role),
+                               [&](const std::string& privilege) { return Privileges::covers(kept, privilege); });
+  });
 }
 
 bool Lookahead::keys(const ObjectName& relation) const { return keyed_.contains(key_of(relation)); }

@@ -11,6 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "migration/schema/privileges.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy {
@@ -42,6 +43,8 @@ class Lookahead {
   // Whether the migration grants privileges on the relation or its whole schema, or creates a unique index on it.
   [[nodiscard]] bool grants(const ObjectName& relation) const;
   [[nodiscard]] bool keys(const ObjectName& relation) const;
+  // Whether the action is a REVOKE whose transaction ends with everything granted again that it takes from `before`.
+  [[nodiscard]] bool grants_again(const Action& revoke, const Privileges& before) const;
 
  private:
   struct Moment {
@@ -68,10 +71,12 @@ class Lookahead {
   std::set<std::string> replaced_;                            // triggers, their functions
   std::map<std::string, std::vector<Recreation>> recreated_;  // by key_of()
   std::unordered_map<const Action*, const Action*> back_;
-  std::set<std::string> secured_;  // tables, by key_of()
-  std::set<std::string> granted_;  // the same
-  std::set<std::string> keyed_;    // the same
-  std::set<std::string> heirs_;    // tables and schemas, by key_of()
+  std::map<std::size_t, Privileges> net_privileges_;        // by transaction
+  std::unordered_map<const Action*, std::size_t> revokes_;  // their transactions
+  std::set<std::string> secured_;                           // tables, by key_of()
+  std::set<std::string> granted_;                           // the same
+  std::set<std::string> keyed_;                             // the same
+  std::set<std::string> heirs_;                             // tables and schemas, by key_of()
 };
 
 }  // namespace syzygy

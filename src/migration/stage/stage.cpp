@@ -5,6 +5,7 @@
 #include "migration/source/files.h"
 #include "migration/source/order.h"
 #include "migration/sql/deduplication.h"
+#include "migration/stage/context.h"
 #include "migration/stage/deduplicated_stage.h"
 
 namespace syzygy {
@@ -50,6 +51,22 @@ struct Spoken {
   std::size_t times = 1;
 };
 
+// The statements that are not neutral, by their verdict.
+struct Sides {
+  Sides(const std::vector<ClassifiedStatement>& classified, const std::vector<std::size_t>& times) {
+    for (std::size_t i = 0; i < classified.size(); ++i) {
+      const Verdict verdict = classified[i].whole.verdict;
+      auto& side = verdict == Verdict::kPreDeploy ? pre : verdict == Verdict::kPostDeploy ? post : unclear;
+      if (verdict != Verdict::kNeutral) side.push_back({i, times.empty() ? 1 : times[i]});
+    }
+  }
+  [[nodiscard]] bool agree() const { return unclear.empty() && (pre.empty() || post.empty()); }
+
+  std::vector<Spoken> pre;
+  std::vector<Spoken> post;
+  std::vector<Spoken> unclear;
+};
+
 }  // namespace
 
 Stage inverse(Stage stage) {
@@ -85,10 +102,12 @@ std::string_view to_string(StageSource source) {
     case StageSource::kMarker:
       return "given";
     case StageSource::kOverride:
+    case StageSource::kSetting:
       return "configured";
     case StageSource::kBeforeStages:
       return "older than the use of stages";
     case StageSource::kStatements:
+    case StageSource::kContext:
       return "inferred";
     case StageSource::kFallback:
       return "configured as a fallback";
@@ -134,27 +153,34 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
                          "given in the configuration" + (overridden->by.empty() ? "" : ", " + overridden->by)};
   }
 
-  std::vector<Spoken> pre;
-  std::vector<Spoken> post;
-  std::vector<Spoken> unclear;
-  for (std::size_t i = 0; i < statements.size(); ++i) {
-    const Verdict verdict = classified[i].whole.verdict;
-    auto& side = verdict == Verdict::kPreDeploy ? pre : verdict == Verdict::kPostDeploy ? post : unclear;
-    if (verdict != Verdict::kNeutral) side.push_back({i, times.empty() ? 1 : times[i]});
-  }
   const auto place_of = [&](const Spoken& one) {
     return place_in(statements[one.index], analyses[one.index].stopped_at);
   };
   const auto place = [&](const Spoken& one) { return at(script.path, place_of(one)); };
-  const auto why_of = [&](const Spoken& one) -> const std::string& { return classified[one.index].whole.why; };
-  if (unclear.empty() && (pre.empty() || post.empty())) {
-    if (pre.empty() && post.empty()) {
-      return StageDecision{Stage::kPreDeploy, StageSource::kStatements, "inferred: nothing in it affects running code"};
-    }
-    const Spoken& by = pre.empty() ? post.front() : pre.front();
-    return StageDecision{pre.empty() ? Stage::kPostDeploy : Stage::kPreDeploy, StageSource::kStatements,
-                         "inferred: " + why_of(by) + " (" + place(by) + ")"};
-  }
+  // The reason is the first statement that the context explains, or else the first that has a stage.
+  const auto agreed = [&](const std::vector<ClassifiedStatement>& read, const Sides& its, StageSource source) {
+    const std::string how = std::string(to_string(source)) + ": ";
+    const std::vector<Spoken>& side = its.post.empty() ? its.pre : its.post;
+    if (side.empty()) return StageDecision{Stage::kPreDeploy, source, how + "nothing in it affects running code"};
+    const auto explained = std::ranges::find_if(
+        side, [&](const Spoken& one) { return read[one.index].whole != classified[one.index].whole; });
+    const Spoken& by = explained != side.end() ? *explained : side.front();
+    return StageDecision{its.post.empty() ? Stage::kPreDeploy : Stage::kPostDeploy, source,
+                         how + read[by.index].whole.why + " (" + place(by) + ")"};
+  };
+  const Sides alone(classified, times);
+  if (alone.agree()) return agreed(classified, alone, StageSource::kStatements);
+  const std::optional<InContext> context = read_in_context(analyses, classified, rules);
+  const bool by_setting = context && context->by_setting;
+  const Sides together = context ? Sides(context->classified, times) : alone;
+  if (by_setting && together.agree()) return agreed(context->classified, together, StageSource::kSetting);
+  // Lint's fingerprints depend on the statement that the error names, so only a setting may change it.
+  const std::vector<ClassifiedStatement>& reported = by_setting ? context->classified : classified;
+  const Sides& sides = by_setting ? together : alone;
+  const std::vector<Spoken>& pre = sides.pre;
+  const std::vector<Spoken>& post = sides.post;
+  const std::vector<Spoken>& unclear = sides.unclear;
+  const auto why_of = [&](const Spoken& one) -> const std::string& { return reported[one.index].whole.why; };
   // A fallback applies to conflicting and ambiguous statements.
   auto fallback = configured(&StageGroup::fallback_all, rules.fallback_all, id, script, rules);
   if (const auto stage = of_id(rules.fallbacks, migration)) fallback = Configured{stage, ""};
@@ -165,6 +191,7 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
                              (pre.empty() || post.empty() ? ", because the stage cannot be inferred"
                                                           : ", because the statements belong to both stages")};
   }
+  if (context && together.agree()) return agreed(context->classified, together, StageSource::kContext);
   // Lists the statements of one stage with their locations.
   const auto all_of = [&](const std::vector<Spoken>& side) {
     constexpr std::size_t kNamedMax = ReadStatements::kKeptMax;
@@ -196,6 +223,11 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
       " -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file, or set it in syzygy.toml "
       "([stages.override] \"" +
       id.value + "\" = \"post_deploy\")";
+  if (!together.unclear.empty()) {
+    const std::size_t index = together.unclear.front().index;
+    const std::string setting = setting_for(analyses[index], (context ? context->classified : classified)[index]);
+    if (!setting.empty()) message += ". To decide for all such statements, set " + setting + " to a stage";
+  }
   std::map<std::string, std::string> metadata{{"id", id.value}, {"file", script.path}};
   if (!pre.empty()) metadata["pre_deploy"] = place(pre.front());
   if (!post.empty()) metadata["post_deploy"] = place(post.front());

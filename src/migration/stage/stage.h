@@ -1,9 +1,10 @@
 // stage.h - decides the stage of a migration.
 //
-// In order of precedence: the file's marker, a configured override, the stage on which its statements agree
-// (classifier.h), and a configured fallback. Otherwise the stage is unknown, and the decision carries an error for
-// callers that need it. Within the configuration, an id takes precedence over `stages_after`, then a group, then the
-// setting for all migrations.
+// In order of precedence: the file's marker, a configured override, post-deploy for a backfill directive, the stage on
+// which its statements agree (classifier.h), the one on which they agree under the settings for data and functions, a
+// configured fallback, and the one on which they agree in context (context.h). Otherwise the stage is unknown, and the
+// decision carries an error for callers that need it. Within the configuration, an id takes precedence over
+// `stages_after`, then a group, then the setting for all migrations.
 //
 // Pure: the result depends only on the directory and the configuration, never on what the target has applied. Recovery
 // needs the remaining steps to equal those agreed on, and clusters with the same directory must agree. Stages are part
@@ -42,7 +43,9 @@ struct StageRules {
   std::optional<Stage> fallback_all;       // for the directory
   std::vector<StageGroup> groups;          // with distinct names
   std::string after;                       // stages_after: migrations up to this id count as pre_deploy; may be empty
-  Stage new_constraint = Stage::kPostDeploy;  // of a new constraint on a table in use
+  Stage new_constraint = Stage::kPostDeploy;    // of a new constraint on a table in use
+  std::optional<Stage> data = {};               // of a change to rows that has no stage of its own
+  std::map<std::string, Stage> functions = {};  // [stages.function]: of a call whose stage is unknown; "f", "schema.f"
 };
 
 // Where a migration's stage came from.
@@ -51,7 +54,9 @@ enum class StageSource : std::uint8_t {
   kOverride,
   kBeforeStages,  // StageRules::after
   kStatements,
+  kSetting,  // StageRules::data or StageRules::functions
   kFallback,
+  kContext,
   kInverse,
   kNoStatements,
   kUnknown,

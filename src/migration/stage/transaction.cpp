@@ -144,4 +144,19 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
   return TransactionMode{true, wrapped, wrapped ? begin : 0};
 }
 
+std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bool as_written) {
+  std::vector<std::size_t> numbers;
+  numbers.reserve(migration.size());
+  std::size_t transaction = 0;
+  bool open = false;
+  for (const Analysis& analysis : migration) {
+    const ActionKind first = analysis.actions.empty() ? ActionKind::kUnknown : analysis.actions.front().kind;
+    if (as_written && !open) ++transaction;
+    numbers.push_back(transaction);
+    if (first == ActionKind::kBegin) open = true;
+    if (first == ActionKind::kCommit || first == ActionKind::kRollback) open = false;
+  }
+  return numbers;
+}
+
 }  // namespace syzygy

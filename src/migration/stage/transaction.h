@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -31,5 +32,8 @@ struct TransactionMode {
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
                                          const std::vector<Analysis>& analyses);
+
+// For each statement, a number that it shares with those of its transaction. `as_written`: the script is not atomic.
+std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bool as_written);
 
 }  // namespace syzygy
