@@ -11,6 +11,7 @@
 #include <pqxx/pqxx>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "migration/rules/linter.h"
@@ -235,20 +236,97 @@ TEST(Claims, AreWhatTheServerDoes) {
   EXPECT_GT(proved, 40);
 }
 
+// The example up to its first COMMIT, and the rest.
+std::pair<std::string, std::string> at_first_commit(std::string_view sql) {
+  constexpr std::string_view kCommit = "COMMIT;";
+  const std::size_t end = sql.find(kCommit) + kCommit.size();
+  return {std::string(sql.substr(0, end)), std::string(sql.substr(end))};
+}
+
+void expect_old_code_to_break(const Example& example) {
+  std::optional<Copy> copy;
+  if (example.breaks_when == Breaks::kBetweenTransactions) copy.emplace();
+  pqxx::connection connection(server().url(copy ? copy->name() : tables()));
+  pqxx::nontransaction session(connection);
+  const std::string breaks(example.breaks);
+  session.exec("BEGIN;" + std::string(example.before) + "; SAVEPOINT before");
+  EXPECT_EQ(run(session, breaks), "") << "it does not work before";
+  session.exec("ROLLBACK TO before");
+  switch (example.breaks_when) {
+    case Breaks::kAfterwards:
+      EXPECT_EQ(run(session, std::string(example.sql)), "");
+      EXPECT_NE(run(session, breaks), "") << "it works after, too";
+      break;
+    case Breaks::kBetweenTransactions: {
+      const auto [first, rest] = at_first_commit(example.sql);
+      session.exec("COMMIT;" + first);
+      EXPECT_NE(run(session, breaks), "") << "it works in between";
+      session.exec(rest + "; BEGIN");
+      EXPECT_EQ(run(session, breaks), "") << "it does not work afterwards";
+      break;
+    }
+    case Breaks::kIfPrepared:
+      session.exec("PREPARE earlier AS " + breaks + "; EXECUTE earlier");
+      EXPECT_EQ(run(session, std::string(example.sql)), "");
+      EXPECT_EQ(run(session, breaks), "") << "it fails without being prepared";
+      EXPECT_EQ(run(session, "EXECUTE earlier"), "0A000");
+  }
+  session.exec("ROLLBACK");
+}
+
 TEST(Claims, OldCodeBreaks) {
   for (const Rule* rule : all_rules()) {
     for (const Example& example : rule->fires) {
       if (example.breaks.empty()) continue;
       SCOPED_TRACE(std::string(rule->id) + ": " + std::string(example.sql));
-      pqxx::connection connection(server().url(tables()));
-      pqxx::nontransaction session(connection);
-      session.exec("BEGIN; SAVEPOINT before");
-      EXPECT_EQ(run(session, std::string(example.breaks)), "") << "it does not work before";
-      session.exec("ROLLBACK TO before");
-      EXPECT_EQ(run(session, std::string(example.sql)), "");
-      EXPECT_NE(run(session, std::string(example.breaks)), "") << "it works after, too";
-      session.exec("ROLLBACK");
+      expect_old_code_to_break(example);
     }
+  }
+}
+
+// Nothing is claimed here: lint must report a migration exactly if it makes the application's statement fail.
+TEST(Claims, LintReportsWhatBreaksAPreparedStatement) {
+  struct Trial {
+    std::string rule, before, sql, statement;
+  };
+  const std::string view = "DROP VIEW customer_names; CREATE VIEW customer_names AS SELECT id, name FROM customers;";
+  const std::string names = "SELECT name FROM customer_names";
+  const std::string granted = "GRANT SELECT ON customer_names TO clerk";
+  const std::string everywhere = "GRANT SELECT ON ALL TABLES IN SCHEMA public TO clerk";
+  const std::string revoke = "REVOKE ALL ON orders FROM clerk;";
+  const std::string revoke_everywhere = "REVOKE ALL ON ALL TABLES IN SCHEMA public FROM clerk;";
+  const std::string write = "INSERT INTO orders (id, number) SELECT max(id) + 1, max(id) + 1 FROM orders";
+  const std::string state = "SELECT state FROM orders";
+  const std::vector<Trial> trials = {
+      {"view-loses-grants", granted, view, names},
+      {"view-loses-grants", granted, view + granted, names},
+      {"view-loses-grants", granted, view + everywhere, names},
+      {"view-loses-grants", granted, granted + ";" + view, names},
+      {"view-loses-grants", everywhere, view + "GRANT SELECT ON customer_names TO PUBLIC", names},
+      {"view-loses-grants", everywhere, view + "GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO clerk", names},
+      {"view-loses-grants", granted + "; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO clerk", view, names},
+      {"view-loses-grants", granted,
+       "DROP VIEW customer_names; CREATE OR REPLACE VIEW customer_names AS SELECT id, name FROM customers", names},
+      {"revoke", "", revoke + "GRANT SELECT, INSERT ON orders TO clerk", write},
+      {"revoke", "", revoke + "GRANT ALL ON orders TO clerk", write},
+      {"revoke", "", revoke + "GRANT SELECT ON orders TO clerk", write},
+      {"revoke", "", revoke + "GRANT INSERT, SELECT (note) ON orders TO clerk", write},
+      {"revoke", "", "GRANT SELECT, INSERT ON orders TO clerk;" + revoke, write},
+      {"revoke", "", revoke + "GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA public TO clerk", write},
+      {"revoke", everywhere, revoke_everywhere + everywhere, write},
+      {"revoke", "", "REVOKE INSERT ON orders FROM clerk; GRANT INSERT ON orders TO clerk", write},
+      {"prepared-result-type", "", "ALTER TABLE orders ALTER state TYPE varchar(20)", state},
+      {"prepared-result-type", "", "ALTER TABLE orders ALTER state TYPE text", state},
+      {"prepared-result-type", "", "ALTER TABLE orders ALTER total TYPE numeric(12,2)", "SELECT total FROM orders"}};
+  for (const Trial& trial : trials) {
+    SCOPED_TRACE(trial.before + "\n" + trial.sql);
+    pqxx::connection connection(server().url(tables()));
+    pqxx::nontransaction session(connection);
+    session.exec("BEGIN;" + trial.before + "; SET ROLE clerk; PREPARE earlier AS " + trial.statement +
+                 "; EXECUTE earlier; RESET ROLE;" + trial.sql);
+    const bool fails = !run(session, "SET ROLE clerk; EXECUTE earlier").empty();
+    session.exec("ROLLBACK");
+    EXPECT_EQ(is_told(*find_rule(trial.rule), {.sql = trial.sql, .before = trial.before}), fails);
   }
 }
 

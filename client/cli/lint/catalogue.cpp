@@ -96,6 +96,17 @@ JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
 JOIN pg_catalog.pg_type b ON b.oid = t.typbasetype
 WHERE t.typtype = 'd' AND n.nspname <> 'information_schema')sql";
 
+// The grants on views, other than to their owners. A row without a view is a default privilege.
+constexpr const char* kViewGrants = R"sql(
+SELECT granted.nspname, granted.relname,
+       CASE WHEN acl.grantee = 0 THEN '' ELSE pg_catalog.pg_get_userbyid(acl.grantee) END, lower(acl.privilege_type)
+FROM (SELECT n.nspname::text, c.relname::text, c.relowner, c.relacl
+        FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        WHERE c.relkind IN ('v', 'm') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
+      UNION ALL SELECT '', '', defaclrole, defaclacl FROM pg_catalog.pg_default_acl WHERE defaclobjtype = 'r') AS granted,
+     pg_catalog.aclexplode(granted.relacl) AS acl
+WHERE acl.grantee <> granted.relowner AND acl.privilege_type <> 'MAINTAIN')sql";
+
 std::vector<std::string> split(std::string_view text) {
   std::vector<std::string> parts;
   while (!text.empty()) {
@@ -155,6 +166,7 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   const Rows domains = query(kDomains);
   const Rows triggers = query(kUpdateTriggers);
   const Rows children = query(kChildren);
+  const Rows grants = query(kViewGrants);
   if (!wrong.empty()) return unreachable(wrong);
 
   std::map<std::string, KnownTable> tables;  // by oid
@@ -215,6 +227,15 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
   for (int row = 0; row < PQntuples(domains.get()); ++row) {
     catalogue.schema.add_domain({ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)},
                                 text(domains, row, 2), yes(domains, row, 3));
+  }
+  for (int row = 0; row < PQntuples(grants.get()); ++row) {
+    Action grant;
+    grant.on = {ObjectKind::kTable, text(grants, row, 0), text(grants, row, 1)};
+    grant.kind = grant.on.name.empty() ? ActionKind::kAlterOther : ActionKind::kGrant;
+    if (grant.on.name.empty()) grant.detail = ActionDetail::kDefaultPrivileges;
+    grant.roles = {text(grants, row, 2)};
+    grant.columns = {text(grants, row, 3)};
+    catalogue.schema.apply(grant);
   }
   return catalogue;
 }

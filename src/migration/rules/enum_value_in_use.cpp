@@ -37,6 +37,12 @@ UPDATE orders SET feeling = 'fine' WHERE id = 1)sql",
                .refused_as = "55P04"}},
     .silent = {{.sql = R"sql(ALTER TYPE mood ADD VALUE 'fine';
 UPDATE orders SET feeling = 'ok' WHERE id = 1)sql"},
+               {.sql = R"sql(BEGIN;
+ALTER TYPE mood ADD VALUE 'fine';
+COMMIT;
+BEGIN;
+UPDATE orders SET feeling = 'fine' WHERE id = 1;
+COMMIT)sql"},
                {.sql = "UPDATE orders SET feeling = 'fine' WHERE id = 1",
                 .before = "ALTER TYPE mood ADD VALUE 'fine'"}},
     .check = check_enum_value_in_use,

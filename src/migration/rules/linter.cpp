@@ -108,8 +108,8 @@ class File {
     read_ignores();
 
     Done done;
-    const Given given(analyses_);
     const bool as_written = runs_as_written();
+    const Given given(analyses_, as_written);
     Subject subject{.dialect = options_.dialect,
                     .server = options_.server,
                     .script = script,
@@ -310,9 +310,8 @@ class File {
     }
     if (!decision.question) {
       if (decision.source == StageSource::kNoStatements) return Stage::kPreDeploy;
-      if (decision.source == StageSource::kStatements && decision.stage == Stage::kPostDeploy) {
-        ++report_.inferred_post_deploy;
-      }
+      const bool inferred = decision.source == StageSource::kStatements || decision.source == StageSource::kContext;
+      if (inferred && decision.stage == Stage::kPostDeploy) ++report_.inferred_post_deploy;
       return decision.stage;
     }
     if (old || options_.one_phase) return std::nullopt;
@@ -374,8 +373,8 @@ class File {
         this->is_new(action, table) ||
         (table != action.object && (!stands_on || schema_.is_new(table)) && this->is_new(action, action.object)) ||
         drops_nothing_of_old_code(action, said);
-    const bool survives =
-        said.classification.verdict == Verdict::kPreDeploy || said.classification.verdict == Verdict::kNeutral;
+    const bool survives = said.given_back || said.classification.verdict == Verdict::kPreDeploy ||
+                          said.classification.verdict == Verdict::kNeutral;
     const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // sizes come from the catalog
     const bool idle = finds_it_there(action);
     subject.in_body = in_body;
@@ -385,7 +384,7 @@ class File {
         pending_findings_.push_back({&rule, std::move(entry), &of, subject.index});
     };
     for (const Rule* rule : rules_) {
-      if (rule->group == HazardGroup::kBreaksOldCode && survives) continue;
+      if (rule->group == HazardGroup::kBreaksOldCode && survives && !rule->despite_stage) continue;
       if (rule->group == HazardGroup::kBreaksNewCode && said.restored) continue;
       if (rule->tables != Tables::kAny && is_new) continue;
       if (rule->tables == Tables::kFilled && small) continue;
@@ -424,6 +423,7 @@ class File {
 
   void end_transaction(Subject& subject) const {
     subject.held = LockMode::kNone;
+    subject.enum_values.clear();
     subject.utc = stays_utc_;
     subject.row_security_off = row_security_stays_off_;
   }

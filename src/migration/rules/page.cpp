@@ -70,7 +70,11 @@ std::string proof(const Rule& rule, const Example& example) {
   std::string text;
   if (const auto claim = example.claim ? example.claim : rule.claim) text = describe(*claim);
   if (!example.breaks.empty()) {
-    text += (text.empty() ? "" : "; ") + std::string("then this fails: ") + std::string(example.breaks);
+    text += (text.empty() ? "" : "; ") +
+            std::string(example.breaks_when == Breaks::kIfPrepared ? "then this fails if it was prepared before: "
+                        : example.breaks_when == Breaks::kBetweenTransactions ? "this fails in between: "
+                                                                              : "then this fails: ") +
+            std::string(example.breaks);
   }
   if (!example.seen.empty()) {
     text += text.empty() ? "" : "; ";

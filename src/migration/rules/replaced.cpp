@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "migration/stage/transaction.h"
+
 namespace syzygy {
 namespace {
 
@@ -13,37 +15,44 @@ std::string key(ObjectKind kind, const ObjectName& object) {
 
 }  // namespace
 
-Given::Given(std::span<const Analysis> migration) {
-  // Only needed if something is dropped, renamed or moved, possibly in a body.
-  const auto goes = [](const Action& action) {
-    return action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename ||
-           action.kind == ActionKind::kSetSchema || action.kind == ActionKind::kOpaque;
-  };
-  if (std::ranges::none_of(migration, [&](const Analysis& one) { return std::ranges::any_of(one.actions, goes); })) {
-    return;
-  }
+Given::Given(std::span<const Analysis> migration, bool as_written)
+    : transactions_(transactions_of(migration, as_written)) {
+  // Names matter only after something is dropped, renamed or moved, possibly in a body.
+  bool any_gone = false;
   for (std::size_t i = 0; i < migration.size(); ++i) {
     for (const Action& action : migration[i].actions) {
+      privileges_.apply(action);
+      if (action.kind == ActionKind::kDrop && is_view(action.object.kind)) privileges_.create(action.object);
+      any_gone = any_gone || action.kind == ActionKind::kDrop || action.kind == ActionKind::kRename ||
+                 action.kind == ActionKind::kSetSchema || action.kind == ActionKind::kOpaque;
       const bool renames = action.kind == ActionKind::kRename && action.part.empty();
-      if (!renames && action.kind != ActionKind::kCreate && action.kind != ActionKind::kReplace) continue;
+      if (!any_gone || (!renames && action.kind != ActionKind::kCreate && action.kind != ActionKind::kReplace))
+        continue;
       ObjectName named = action.object;
       if (renames) named.name = action.new_name;
-      last_.insert_or_assign(key(named.kind, named), i);
+      givers_[key(named.kind, named)].push_back({i, &action});
     }
   }
 }
 
-bool Given::behind(std::size_t statement, const ObjectName& object) const {
-  const auto has = [&](ObjectKind kind) {
-    const auto found = last_.find(key(kind, object));
-    return found != last_.end() && found->second > statement;
+std::optional<Given::Giver> Given::next(std::size_t statement, const ObjectName& object) const {
+  std::optional<Giver> first;
+  const auto consider = [&](ObjectKind kind) {
+    const auto all = givers_.find(key(kind, object));
+    if (all == givers_.end()) return;
+    const auto found = std::ranges::upper_bound(all->second, statement, {}, &Giver::statement);
+    if (found != all->second.end() && (!first || found->statement < first->statement)) first = *found;
   };
-  if (!is_view(object.kind)) return has(object.kind);
-  return has(ObjectKind::kView) || has(ObjectKind::kMaterializedView) || has(ObjectKind::kTable);
+  if (!is_view(object.kind)) {
+    consider(object.kind);
+    return first;
+  }
+  for (const ObjectKind kind : {ObjectKind::kView, ObjectKind::kMaterializedView, ObjectKind::kTable}) consider(kind);
+  return first;
 }
 
 bool is_recreated_later(const ObjectName& object, const Subject& subject) {
-  return subject.in_transaction && subject.given.behind(subject.index, object);
+  return subject.in_transaction && subject.given.next(subject.index, object).has_value();
 }
 
 bool is_named_here(const ObjectName& object, const Subject& subject) { return subject.schema.is_renamed(object); }

@@ -5,8 +5,7 @@ namespace syzygy {
 namespace {
 
 void check_revoke(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kRestrict || !action.object.name.empty() || action.detail != ActionDetail::kRevoke)
-    return;
+  if (!is_revoke(action)) return;
   report.add("revokes privileges that old code may still need");
 }
 
@@ -18,14 +17,22 @@ const Rule kRevoke{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .when = When::kBeforeDeployment,
-    .triggers = "REVOKE before the deployment, on an object in use.",
+    .triggers =
+        "REVOKE before the deployment, on an object in use, unless its transaction grants the same privileges again. "
+        "For REVOKE ALL, those are the ones that earlier migrations granted.",
     .why = "Old code may still need the privileges.",
     .safe = R"sql(-- post_deploy, once no old code is running
 REVOKE INSERT ON orders FROM clerk;)sql",
     .fires = {{.sql = R"sql(-- syzygy:stage pre_deploy
 REVOKE SELECT ON orders FROM clerk)sql",
+               .breaks = "SET ROLE clerk; SELECT id FROM orders"},
+              {.sql = R"sql(-- syzygy:stage pre_deploy
+REVOKE ALL ON orders FROM clerk;
+GRANT INSERT ON orders TO clerk)sql",
                .breaks = "SET ROLE clerk; SELECT id FROM orders"}},
     .silent = {{.sql = "REVOKE SELECT ON orders FROM clerk"},
+               {.sql = R"sql(REVOKE ALL ON orders FROM clerk;
+GRANT SELECT, INSERT ON orders TO clerk)sql"},
                {.sql = R"sql(-- syzygy:stage pre_deploy
 GRANT INSERT ON orders TO clerk)sql"},
                {.sql = R"sql(-- syzygy:stage pre_deploy

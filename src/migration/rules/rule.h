@@ -60,11 +60,19 @@ struct Claim {
   friend bool operator==(const Claim&, const Claim&) = default;
 };
 
+// When Example::breaks fails.
+enum class Breaks : std::uint8_t {
+  kAfterwards,
+  kBetweenTransactions,  // only after the example's first COMMIT
+  kIfPrepared,           // only if it was prepared before the example
+};
+
 // A migration on the tables of kExampleTables. Markers in it count (-- syzygy:stage, -- syzygy:no-transaction).
 struct Example {
   std::string_view sql;
-  std::string_view before = {};      // a migration of an earlier release
-  std::string_view breaks = {};      // an application statement that works before and fails after
+  std::string_view before = {};  // a migration of an earlier release
+  std::string_view breaks = {};  // an application statement that works before and fails after
+  Breaks breaks_when = Breaks::kAfterwards;
   std::optional<Claim> claim = {};   // where it differs from the rule's
   std::string_view refused_as = {};  // the SQLSTATE with which the server rejects it
   std::string_view seen = {};        // a query that is true, or a statement that works, only afterwards
@@ -101,15 +109,27 @@ class Done {
   std::unordered_set<std::string> held_;
 };
 
-// The names that a migration assigns with CREATE or RENAME, and in which statements.
+// The names that a migration assigns with CREATE or RENAME, and the privileges that it grants. Refers to the analyses.
 class Given {
  public:
-  explicit Given(std::span<const Analysis> migration);
-  // Whether a later statement assigns the name to an object of that kind. A table can also replace a view.
-  [[nodiscard]] bool behind(std::size_t statement, const ObjectName& object) const;
+  Given(std::span<const Analysis> migration, bool as_written);
+
+  struct Giver {
+    std::size_t statement = 0;
+    const Action* action = nullptr;
+  };
+  // The next statement that assigns the name to an object of that kind. A table can also replace a view.
+  [[nodiscard]] std::optional<Giver> next(std::size_t statement, const ObjectName& object) const;
+  [[nodiscard]] bool in_one_transaction(std::size_t a, std::size_t b) const {
+    return transactions_[a] == transactions_[b];
+  }
+  // As the migration leaves them, if there were none before.
+  [[nodiscard]] const Privileges& privileges() const { return privileges_; }
 
  private:
-  std::unordered_map<std::string, std::size_t> last_;  // by kind and name
+  std::unordered_map<std::string, std::vector<Giver>> givers_;  // by kind and name, in order
+  std::vector<std::size_t> transactions_;                       // by statement
+  Privileges privileges_;
 };
 
 // Everything that a check may inspect. It refers to data that the linter owns.
@@ -134,7 +154,7 @@ struct Subject {
   bool others_have_down = false;    // other migrations of the directory have one
   bool in_body = false;             // the action is in a DO block or a called function
   bool assume_required = false;     // see LintOptions
-  std::vector<std::string> enum_values = {};  // that earlier statements of the file have added
+  std::vector<std::string> enum_values = {};  // that earlier statements of the transaction have added
   bool row_security_off = false;              // set by an earlier statement of the file: hidden rows are then an error
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
@@ -169,7 +189,8 @@ struct Rule {
   Severity severity;
   Tables tables = Tables::kInUse;
   When when = When::kAlways;
-  bool sqlite = false;  // holds for SQLite, too
+  bool sqlite = false;         // holds for SQLite, too
+  bool despite_stage = false;  // a rule about old code that also applies where inference finds the change compatible
   std::string_view triggers;
   std::string_view why;
   std::string_view safe;

@@ -11,7 +11,8 @@ const Rule kStageAmbiguous{
     .sqlite = true,
     .triggers =
         "The statements belong to both stages, or their stage cannot be inferred (a backfill, TRUNCATE, dynamic SQL, "
-        "or a view or function that is dropped and recreated).",
+        "or a view or function that is dropped and recreated incompatibly). [stages] data and [stages.function] in "
+        "syzygy.toml decide for data changes and for calls.",
     .why =
         "`syzygy migrate --pre-deploy` refuses to run it: before the deployment it could break old code, and after it "
         "new code.",
@@ -28,6 +29,8 @@ CREATE TABLE parcels (id bigint))sql"},
 UPDATE orders SET note = 'x' WHERE id = 1)sql"},
                {.sql = R"sql(DROP VIEW customer_names;
 CREATE VIEW customer_names AS SELECT id, name, 1 AS level FROM customers)sql"},
+               {.sql = R"sql(DELETE FROM orders WHERE customer_id IS NULL;
+ALTER TABLE orders ALTER COLUMN customer_id SET NOT NULL)sql"},
                {.sql = "CREATE OR REPLACE VIEW customer_names AS SELECT id, name, 1 AS level FROM customers"}},
 };
 

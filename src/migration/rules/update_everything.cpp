@@ -22,8 +22,9 @@ const Rule kUpdateEverything{
     .why =
         "It locks every row until the transaction ends, writes a second copy of the table, and cannot be interrupted "
         "and resumed.",
-    .safe = R"sql(-- in batches, each in a separate transaction
-UPDATE orders SET note = 'x' WHERE id BETWEEN 1 AND 10000 AND note IS NULL;)sql",
+    .safe = R"sql(-- in a migration of its own, which then runs in batches
+-- syzygy:backfill
+UPDATE orders SET note = 'x';)sql",
     .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},
     .fires = {{.sql = "UPDATE orders SET note = 'x'"}},
     .silent = {{.sql = "UPDATE orders SET note = 'x' WHERE id < 10000"},

@@ -107,7 +107,9 @@ const Rule kWorkUnderLock{
     .why =
         "The lock is held until the transaction ends, so writes to that table are blocked throughout the slow "
         "statement. ACCESS EXCLUSIVE also blocks reads.",
-    .safe = "Put the locking statements in a short migration, and the slow work in another.",
+    .safe =
+        "Put the locking statements in a short migration, and the slow work in another. An UPDATE or DELETE of many "
+        "rows can run there in batches: -- syzygy:backfill",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text;
 UPDATE orders SET channel = 'web')sql",

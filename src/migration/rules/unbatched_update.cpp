@@ -1,0 +1,45 @@
+#include "migration/rules/messages.h"
+#include "migration/rules/rules.h"
+
+namespace syzygy {
+namespace {
+
+void check_unbatched_update(const Action& action, const Subject& subject, Report& report) {
+  if (action.kind != ActionKind::kUpdate || action.fills_nulls.empty()) return;
+  // Any column of an unknown table may be its key.
+  const bool by_key = subject.schema.table(action.object) == nullptr
+                          ? !action.found_by.empty()
+                          : subject.schema.finds_one(action.object, action.found_by);
+  if (by_key) return;
+  report.add(
+      "updates every row of " + describe(action.object) + " where " + action.fills_nulls + " is NULL in one statement");
+}
+
+}  // namespace
+
+const Rule kUnbatchedUpdate{
+    .id = "unbatched-update",
+    .title = "A column is backfilled in one statement",
+    .group = HazardGroup::kBlocks,
+    .severity = Severity::kWarning,
+    .tables = Tables::kFilled,
+    .triggers = "UPDATE ... WHERE column IS NULL on a table in use, unless a key, a range or LIMIT bounds it.",
+    .why =
+        "In a new column every row is NULL. Each updated row stays locked until the transaction ends, so writers wait "
+        "for the whole statement, and it cannot be interrupted and resumed.",
+    .safe = R"sql(-- in a migration of its own, which then runs in batches
+-- syzygy:backfill
+UPDATE orders SET weight = 0 WHERE weight IS NULL;)sql",
+    .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},
+    .fires = {{.sql = "UPDATE orders SET weight = 0 WHERE weight IS NULL"},
+              {.sql = "UPDATE orders SET weight = 0 WHERE state = 'new' AND (weight IS NULL OR weight = -1)"},
+              {.sql = R"sql(UPDATE orders SET weight = length(name) FROM customers
+WHERE customers.id = customer_id AND weight IS NULL)sql"}},
+    .silent = {{.sql = "UPDATE orders SET weight = 0 WHERE id = 7 AND weight IS NULL"},
+               {.sql = "UPDATE orders SET weight = 0 WHERE id BETWEEN 1 AND 10 AND weight IS NULL"},
+               {.sql = R"sql(UPDATE orders SET weight = 0
+WHERE weight IS NULL AND id = ANY (ARRAY(SELECT id FROM orders WHERE id > 990 ORDER BY id LIMIT 5)))sql"}},
+    .check = check_unbatched_update,
+};
+
+}  // namespace syzygy
