@@ -72,6 +72,7 @@ if(SYZYGY_ONCE)  # tests/package builds it only then
   list(APPEND gate_programs OLDER=$<TARGET_FILE:older>)
 endif()
 e2e_python(e2e_gate tests.e2e.test_gate ${gate_programs})
+e2e_python(e2e_cli_branch tests.e2e.test_cli_branch SYZYGY=$<TARGET_FILE:syzygy>)
 foreach(module recovery released stages verification writes)
   e2e_python(e2e_cli_split_${module} tests.e2e.test_cli_split_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 endforeach()

@@ -1,4 +1,4 @@
-// syzygy split FILE: splits one migration into pre-deploy and post-deploy migrations.
+// syzygy split FILE, syzygy split --since REVISION: splits migrations into pre-deploy and post-deploy migrations.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -14,6 +14,7 @@
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
+#include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/line_diff.h"
 #include "client/cli/run/migrations.h"
@@ -22,12 +23,15 @@
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/schema/replay.h"
+#include "migration/source/text.h"
 #include "migration/sql/sqlite_replay.h"
 
 namespace syzygy::cli {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::size_t kBranchMigrationsMax = 200;  // each one replays the directory
 
 int finish(const Context& context, const SplitArgs& args) {
   end_on_signal(false);
@@ -192,87 +196,191 @@ std::string stages_of(const SplitResult& split) {
   return fmt::format("{} pre_deploy, {} post_deploy", pre, post);
 }
 
+// Splits migrations one after another in memory, so that each sees the files of the previous ones.
+class Splits {
+ public:
+  Splits(const Context& context, const Settings& settings, const SplitArgs& args, SplitOptions options, Listing listing)
+      : context_(context),
+        settings_(settings),
+        args_(args),
+        options_(std::move(options)),
+        listing_(std::move(listing)) {}
+
+  [[nodiscard]] const std::vector<LaidFile>& files() const { return files_; }
+
+  // Reports what it finds, and returns an exit code.
+  int add(const fs::path& file) {
+    const auto format = choose_format(listing_, settings_.format);
+    if (!format) return fail(context_, plan_exit_code(format.error()), format.error().message);
+    const auto migrations = read_listing(listing_, source_options(settings_));
+    if (!migrations) return fail(context_, plan_exit_code(migrations.error()), migrations.error().message);
+    const Migration* migration = migration_of(*migrations, file);
+    if (migration == nullptr) {
+      return fail(context_, kExitPlan,
+                  printable(file.string(), 4096) + " is not a migration of directory " + settings_.dir +
+                      " (read in format " + std::string((*format)->name) + "); check --dir and --format");
+    }
+    SplitOptions options = options_;
+    const auto schema = schema_before(context_, *migrations, *migration, options.effects);
+    if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
+    if (schema->database) options.catalogue = &*schema->database;
+    options.earlier = {migrations->data(), migration};
+    const auto split = split_asking(*migration, schema->directory, options);
+    if (!split) return fail(context_, kExitPlan, split.error().message);
+    for (const std::string& note : split->notes) context_.reporter.say("note: " + note);
+    const std::string& path = migration->up.path;
+    if (split->parts.empty()) {
+      context_.reporter.say(path + ": nothing to split: " + split->why_not);
+      return kExitOk;
+    }
+    auto laid = lay_out(listing_, (*format)->name, options.dialect, *migrations, *migration, split->parts);
+    if (!laid) return fail(context_, kExitPlan, laid.error().message);
+    if (laid->empty()) {
+      context_.reporter.say(path + ": nothing to split: it is already in the form that split writes");
+    } else if (args_.check) {
+      context_.reporter.say(path + ": needs to be split into " + stages_of(*split) +
+                            "; preview the result with syzygy split " + file.string() + " --diff");
+    }
+    for (LaidFile& one : *laid) keep_file(std::move(one));
+    return kExitOk;
+  }
+
+ private:
+  void keep_file(LaidFile laid) {
+    if (laid.name.ends_with(".sql")) {
+      auto place = std::ranges::lower_bound(listing_.files, laid.name, {}, &SourceFile::name);
+      if (place == listing_.files.end() || place->name != laid.name) {
+        place = listing_.files.insert(place, {laid.name, listing_.path / laid.name, {}, {}});
+      }
+      place->text = clean_text(laid.bytes, laid.name).value_or(laid.bytes);
+      place->bytes = place->text == laid.bytes ? "" : laid.bytes;
+    } else {
+      listing_.others[laid.name] = laid.bytes;
+    }
+    // A journal or a list of checksums is rewritten for each migration.
+    const auto earlier = std::ranges::find(files_, laid.name, &LaidFile::name);
+    if (earlier == files_.end()) {
+      files_.push_back(std::move(laid));
+    } else {
+      earlier->bytes = std::move(laid.bytes);
+    }
+  }
+
+  const Context& context_;
+  const Settings& settings_;
+  const SplitArgs& args_;
+  SplitOptions options_;
+  Listing listing_;  // as it will be
+  std::vector<LaidFile> files_;
+};
+
+// The files of the branch's new migrations, in order. A stage marker is the author's decision, or that of an earlier
+// split.
+Result<std::vector<fs::path>> unmarked_files(const Settings& settings, const Listing& listing,
+                                             const BranchFiles& branch) {
+  const auto migrations = read_listing(listing, source_options(settings));
+  if (!migrations) return std::unexpected(migrations.error());
+  std::vector<fs::path> files;
+  for (const Migration& migration : *migrations) {
+    const fs::path path(migration.up.path);
+    if (!migration.up.stage && branch.added.contains(path.lexically_relative(settings.dir).string()))
+      files.push_back(path);
+  }
+  return files;
+}
+
+int show_diff(const Context& context, const fs::path& directory, const std::vector<LaidFile>& files) {
+  const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
+  for (const LaidFile& laid : files) {
+    std::string text = unified_diff((directory / laid.name).string(), laid.was, laid.bytes, laid.replaces);
+    if (terminal) text = shown_lines(text);
+    if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
+      return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
+    }
+  }
+  return kExitOk;
+}
+
+int write_split_files(const Context& context, const fs::path& directory, const std::vector<LaidFile>& files) {
+  end_on_signal(false);
+  std::vector<StagedFile> staged;
+  for (const LaidFile& laid : files) staged.push_back({laid.name, laid.bytes, laid.replaces});
+  if (auto written = write_staged(directory, staged); !written)
+    return fail(context, kExitPlan, written.error().message);
+  for (const LaidFile& laid : files) {
+    context.reporter.say((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
+  }
+  return kExitOk;
+}
+
+// Sets the directory from the file, unless --dir contains it. Returns an exit code.
+int choose_directory(const Context& context, const SplitArgs& args, Settings& settings) {
+  if (args.file.empty() && args.since.empty()) {
+    return fail(context, kExitUsage,
+                "no migration file given; for example: syzygy split migrations/0007_drop_email.sql, or for a whole "
+                "branch: syzygy split --dir migrations --since origin/main");
+  }
+  const fs::path file(args.file);
+  std::error_code error;
+  if (!args.since.empty() && fs::is_directory(file, error)) {
+    settings.dir = args.file;
+    return kExitOk;
+  }
+  if (args.file.empty()) return require(context, settings.dir, "--dir", "migrations");
+  if (!fs::is_regular_file(file, error)) {
+    return fail(context, kExitUsage,
+                printable(args.file, 4096) +
+                    (fs::is_directory(file, error)
+                         ? " is a directory; pass one of its migration files, or add --since origin/main"
+                         : " does not exist or is not a regular file; pass a migration file"));
+  }
+  const fs::path within = settings.dir.empty() ? fs::path("..") : file.lexically_proximate(settings.dir);
+  if (within.empty() || *within.begin() == "..") settings.dir = directory_of(file).string();
+  return kExitOk;
+}
+
 }  // namespace
 
 int run_command(const Context& context, const SplitArgs& args) {
   Settings settings = context.settings;
   if (!args.finish.empty()) return finish(context, args);
-  if (args.file.empty()) {
-    return fail(context, kExitUsage,
-                "no migration file given; for example: syzygy split migrations/0007_drop_email.sql");
-  }
   if (args.check && args.diff) {
     return fail(context, kExitUsage, "--check and --diff cannot be used together; pass only one");
   }
-  const fs::path file(args.file);
-  std::error_code error;
-  if (!fs::is_regular_file(file, error)) {
-    return fail(context, kExitUsage,
-                printable(args.file, 4096) + (fs::is_directory(file, error)
-                                                  ? " is a directory; pass one of its migration files"
-                                                  : " does not exist or is not a regular file; pass a migration file"));
-  }
-  const fs::path within = settings.dir.empty() ? fs::path("..") : file.lexically_proximate(settings.dir);
-  if (within.empty() || *within.begin() == "..") settings.dir = directory_of(file).string();
-  auto options = options_of(settings, args);
+  if (const int code = choose_directory(context, args, settings)) return code;
+  const auto options = options_of(settings, args);
   if (!options) return fail(context, kExitUsage, options.error().message);
-
-  const SourceOptions source = source_options(settings);
-  const auto listing = list_directory(settings.dir, source);
+  const auto listing = list_directory(settings.dir, source_options(settings));
   if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
-  const auto format = choose_format(*listing, settings.format);
-  if (!format) return fail(context, plan_exit_code(format.error()), format.error().message);
-  const auto migrations = read_listing(*listing, source);
-  if (!migrations) return fail(context, plan_exit_code(migrations.error()), migrations.error().message);
-  const Migration* migration = migration_of(*migrations, file);
-  if (migration == nullptr) {
-    return fail(context, kExitPlan,
-                printable(args.file, 4096) + " is not a migration of directory " + settings.dir + " (read in format " +
-                    std::string((*format)->name) + "); check --dir and --format");
-  }
-  const auto schema = schema_before(context, *migrations, *migration, options->effects);
-  if (!schema) return fail(context, plan_exit_code(schema.error()), schema.error().message);
-  if (schema->database) options->catalogue = &*schema->database;
-  options->earlier = {migrations->data(), migration};
-  const auto split = split_asking(*migration, schema->directory, *options);
-  if (!split) return fail(context, kExitPlan, split.error().message);
-  for (const std::string& note : split->notes) context.reporter.say("note: " + note);
-  if (split->parts.empty()) {
-    context.reporter.say(migration->up.path + ": nothing to split: " + split->why_not);
-    return kExitOk;
-  }
-  const auto files = lay_out(*listing, (*format)->name, options->dialect, *migrations, *migration, split->parts);
-  if (!files) return fail(context, kExitPlan, files.error().message);
-  if (files->empty()) {
-    context.reporter.say(migration->up.path + ": nothing to split: it is already in the form that split writes");
-    return kExitOk;
-  }
-  if (args.check) {
-    context.reporter.say(migration->up.path + ": needs to be split into " + stages_of(*split) +
-                         "; preview the result with syzygy split " + args.file + " --diff");
-    return kExitFindings;
-  }
-  if (args.diff) {
-    const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
-    for (const LaidFile& laid : *files) {
-      std::string text = unified_diff((listing->path / laid.name).string(), laid.was, laid.bytes, laid.replaces);
-      if (terminal) text = shown_lines(text);
-      if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) {
-        return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
-      }
+
+  std::vector<fs::path> files{args.file};
+  if (args.file.empty() || args.file == settings.dir) {
+    const auto branch = branch_files(settings.dir, args.since);
+    if (!branch) return fail(context, kExitUsage, branch.error().message);
+    auto unmarked = unmarked_files(settings, *listing, *branch);
+    if (!unmarked) return fail(context, plan_exit_code(unmarked.error()), unmarked.error().message);
+    files = std::move(*unmarked);
+    if (files.size() > kBranchMigrationsMax) {
+      return fail(context, kExitUsage,
+                  fmt::format("{} migrations were added since {}, and split handles at most {} at once; pass the "
+                              "revision that the branch will be merged into, or one file",
+                              files.size(), shown(args.since), kBranchMigrationsMax));
     }
-    return kExitOk;
+    if (files.empty()) context.reporter.say("no migration without a stage marker was added since " + shown(args.since));
   }
-  end_on_signal(false);
-  std::vector<StagedFile> staged;
-  for (const LaidFile& laid : *files) staged.push_back({laid.name, laid.bytes, laid.replaces});
-  if (auto written = write_staged(listing->path, staged); !written) {
-    return fail(context, kExitPlan, written.error().message);
+  // A migration that is refused stays as it is, and does not hold back the others.
+  Splits splits(context, settings, args, *options, *listing);
+  int refused = kExitOk;
+  for (const fs::path& file : files) {
+    const int code = splits.add(file);
+    if (code != kExitOk && code != kExitPlan) return code;
+    refused = std::max(refused, code);
   }
-  for (const LaidFile& laid : *files) {
-    context.reporter.say((laid.replaces ? "rewrote " : "wrote ") + (listing->path / laid.name).string());
-  }
-  return kExitOk;
+  if (splits.files().empty()) return refused;
+  const int code = args.check  ? kExitFindings
+                   : args.diff ? show_diff(context, listing->path, splits.files())
+                               : write_split_files(context, listing->path, splits.files());
+  return std::max(refused, code);
 }
 
 }  // namespace syzygy::cli

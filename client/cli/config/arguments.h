@@ -178,6 +178,7 @@ struct PlanArgs {
 
 struct SplitArgs {
   std::string file;
+  std::string since;  // a git revision; used if there is no file
   bool check = false;
   bool diff = false;
   bool organize = false;

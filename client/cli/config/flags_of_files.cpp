@@ -101,6 +101,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   add_database(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
+  flags->text("--since", args.since,
+              "Instead of a file: every migration without a stage marker added since this git revision");
   flags->yes("--check", args.check, "Write nothing; exit 1 if there is something to split");
   flags->yes("--diff", args.diff, "Write nothing; show what would be written");
   flags->yes("--organize", args.organize, "Only sort the statements by stage, without rewriting them");
@@ -118,6 +120,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   sub->footer(R"(Examples:
   syzygy split migrations/0007_drop_email.sql                   # writes the new files
   syzygy split migrations/0007_drop_email.sql --diff            # previews them
+  syzygy split --dir migrations --since origin/main             # all migrations of this branch
   syzygy split migrations/0008_phone.sql --default "phone=''"   # a temporary default for a NOT NULL column
   syzygy split migrations/0009_mixed.sql --organize             # only sorts the statements
   syzygy split migrations/0010_rename.sql --bridge-renames      # both names work during the deployment

@@ -93,6 +93,12 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   return pieces;
 }
 
+// New code may need the index, so only the author can defer it, unless a cleanup shows that old code violates it.
+std::optional<Stage> Rewriter::stage_of_unique(const ClassifiedAction& classified) const {
+  if (is_pre(classified)) return Stage::kPreDeploy;
+  return classified.prepared ? Stage::kPostDeploy : options_.unclear;
+}
+
 Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
   if (is_partitioned(action.object)) {
     notes_.push_back(place_ +
@@ -103,7 +109,7 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAct
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   const bool replaces = replaced != dropped_constraints_.end();
-  std::optional<Stage> stage = is_pre(classified) ? Stage::kPreDeploy : options_.unclear;
+  std::optional<Stage> stage = stage_of_unique(classified);
   if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED",
@@ -145,10 +151,8 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedA
         "and blocks writes during the build; to avoid that, first build the same index CONCURRENTLY on each partition");
     return std::nullopt;
   }
-  std::optional<Stage> stage = Stage::kPreDeploy;
-  if (action.constraint == ConstraintKind::kUnique) {
-    stage = is_pre(classified) ? Stage::kPreDeploy : options_.unclear;
-  }
+  const std::optional<Stage> stage =
+      action.constraint == ConstraintKind::kUnique ? stage_of_unique(classified) : Stage::kPreDeploy;
   if (!stage) {
     return refuse("SPLIT_STAGE_NEEDED",
                   "creates a unique index on " + describe(action.on) +

@@ -91,6 +91,8 @@ bool drops_sequence_or_function(std::span<const Analysis> migration) {
 
 Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
   if (!staged_ || action.columns.empty()) return std::nullopt;
+  // A cleanup or the project's setting has given it a stage, and it fills no new column.
+  if (classified.changes_rows && classified.classification.verdict != Verdict::kAmbiguous) return std::nullopt;
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
   if (analysis_->actions.size() > 1) {
     if (!is_pre(classified) || options_.unclear == Stage::kPreDeploy) return std::nullopt;

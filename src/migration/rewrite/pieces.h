@@ -59,7 +59,8 @@ struct Piece {
   std::string sql;
   Analysis analysis;
   Footprint footprint;
-  ObjectName replaces_key_of;  // it drops a unique index of this table, and the migration adds an equal key
+  ObjectName replaces_key_of;     // it drops a unique index of this table, and the migration adds an equal key
+  bool retires_overload = false;  // it drops a routine whose calls cannot be confused with those of its other overloads
   std::size_t round = 0;
 };
 
@@ -128,6 +129,7 @@ class Rewriter {
   Treated add_constraint(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
+  [[nodiscard]] std::optional<Stage> stage_of_unique(const ClassifiedAction& classified) const;
   Treated add_unique(const Action& action, const ClassifiedAction& classified);
   Treated create_index(const Action& action, const ClassifiedAction& classified);
   Treated drop_index(const Action& action, const ClassifiedAction& classified);

@@ -189,10 +189,10 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                                as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text"));
   pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
   pieces.back().down += privileges;
-  notes_.push_back(
-      place_ + ": until the post-deploy migrations, " + action.new_name + " lacks the indexes, " +
-      "constraints and default of " + action.part +
-      ": searches can be slow, ON CONFLICT on it fails, and an explicit NULL in an INSERT gets the default");
+  notes_.push_back(place_ + ": until the post-deploy migrations, " + action.new_name + " lacks the indexes, " +
+                   "constraints and default of " + action.part +
+                   ": searches can be slow, ON CONFLICT on it fails, and an explicit NULL in an INSERT gets the "
+                   "default; a prepared SELECT * fails after each stage until it is prepared again");
   return pieces;
 }
 

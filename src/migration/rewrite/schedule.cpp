@@ -80,6 +80,37 @@ void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
   }
 }
 
+bool defines_routine(const Action& action) {
+  return (action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace) &&
+         action.object.kind == ObjectKind::kFunction;
+}
+
+void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
+  const auto retires = [&](const Action& drop) {
+    const bool plain = drop.kind == ActionKind::kDrop && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
+    const Routine* old = plain && !drop.type.empty() ? before.routine(drop) : nullptr;
+    if (old == nullptr) return false;
+    const auto stays_in_its_way = [&](const auto& entry) {
+      return &entry.second != old && entry.second.shares_calls_with(*old);
+    };
+    const auto comes_in_its_way = [&](const Action& made) {
+      return defines_routine(made) && same_object(made.object, drop.object) && Routine(made).shares_calls_with(*old);
+    };
+    return std::ranges::none_of(before.overloads_of(drop.object), stays_in_its_way) &&
+           std::ranges::none_of(pieces, [&](const Piece& piece) {
+             return std::ranges::any_of(piece.analysis.actions, comes_in_its_way);
+           });
+  };
+  for (Piece& piece : pieces) piece.retires_overload = std::ranges::all_of(piece.analysis.actions, retires);
+}
+
+// Whether the action removes something that code can only use by naming it.
+bool removes_name(const Action& action) {
+  const ObjectKind kind = action.object.kind;
+  return action.kind == ActionKind::kDropColumn ||
+         (action.kind == ActionKind::kDrop && is_relation(kind) && kind != ObjectKind::kIndex);
+}
+
 // A default has its column's type, so it changes when the converted column is swapped in.
 void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
   for (const Piece& swap : pieces) {
@@ -249,6 +280,14 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     return "the foreign key could come to depend on " + describe(first.object);
   }
   if (commute(earlier, later)) return {};
+  if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
+    if (earlier.retires_overload) return {};
+    if (std::ranges::all_of(earlier.analysis.actions, removes_name)) {
+      // The dynamic SQL of a new routine does not run yet, and cannot use what the migration removes.
+      const Footprint visible{.opaque = {}, .needs = later.footprint.needs, .changes = later.footprint.changes};
+      return why_in_order(earlier.footprint, visible);
+    }
+  }
   // DROP NOT NULL needs only a primary key to be gone.
   const KnownConstraint* dropped =
       first.kind == ActionKind::kDropConstraint ? before.constraint(first.object, first.part) : nullptr;
@@ -273,6 +312,7 @@ bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
 
 void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   mark_replaced_keys(pieces, before);
+  mark_retired_overloads(pieces, before);
   keep_defaults_with_swaps(pieces);
   keep_drops_with_replacements(pieces);
   place_neutral(pieces);

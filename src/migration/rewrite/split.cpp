@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "migration/plan/privilege_changes.h"
 #include "migration/rewrite/chunks.h"
+#include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
@@ -19,6 +20,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/sqlite_replay.h"
+#include "migration/stage/context.h"
 #include "migration/stage/lookahead.h"
 #include "migration/stage/transaction.h"
 
@@ -99,6 +101,7 @@ class Splitter {
     if (options_.dialect == Dialect::kSqlite) qualify(options_.dialect, effects_, directory_);
     Schema after = directory_;
     classified_ = classify(effects_, migration_.up.no_transaction, options_.stages.new_constraint, after);
+    if (!options_.unclear) use_context();
     if (options_.dialect == Dialect::kSqlite && migration_.up.no_transaction) return as_a_whole();
     if (auto cut = cut_into_pieces(has_post_stage()); !cut) return std::unexpected(cut.error());
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
@@ -161,8 +164,16 @@ class Splitter {
     return result;
   }
 
-  // The stage came from --stage, so `migrate` would ask again unless the file records it.
+  void use_context() {
+    auto context = read_in_context(effects_, classified_, options_.stages);
+    if (!context) return;
+    decided_ = decide_stage(migration_, migration_.up, up_.statements, effects_, classified_, options_.stages).stage;
+    classified_ = std::move(context->classified);
+  }
+
+  // Whether `migrate` would ask again, or choose another stage, unless the file records this one.
   [[nodiscard]] bool needs_marker(Stage stage) const {
+    if (decided_ && decided_ != stage) return true;
     return migration_.up.stage != stage && std::ranges::any_of(classified_, [](const ClassifiedStatement& classified) {
              return classified.whole.verdict == Verdict::kAmbiguous;
            });
@@ -421,14 +432,21 @@ class Splitter {
       for (const Action& action : effects_[statement].actions) {
         const bool view =
             action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
-        const Action* again = action.kind == ActionKind::kOpaque || view ? lookahead.restored_by(action) : nullptr;
+        const bool routine = action.kind == ActionKind::kDrop &&
+                             classified_[statement]
+                                 .actions[static_cast<std::size_t>(&action - effects_[statement].actions.data())]
+                                 .given_back;
+        const Action* again =
+            action.kind == ActionKind::kOpaque || view || routine ? lookahead.restored_by(action) : nullptr;
         if (again != nullptr) off.try_emplace(again, i);
         if (const auto by = off.find(&action); by != off.end() && file_of(by->second) != file_of(i)) {
           return parted(statement, pieces_[by->second].statement,
                         view ? "the view would be missing in between"
-                             : "the triggers would be disabled for all sessions in between");
+                        : action.object.kind == ObjectKind::kFunction
+                            ? "the function would be missing in between"
+                            : "the triggers would be disabled for all sessions in between");
         }
-        for (std::size_t j = i + 1; action.temporary && action.kind == ActionKind::kCreate && j < pieces_.size(); ++j) {
+        for (std::size_t j = i + 1; is_temporary(action) && j < pieces_.size(); ++j) {
           const bool uses = std::ranges::count(pieces_[j].analysis.names, action.object.name, &ObjectName::name) > 0;
           if (uses && file_of(j) != file_of(i)) {
             return parted(pieces_[j].statement, statement, "a temporary object does not outlive its migration");
@@ -862,6 +880,7 @@ class Splitter {
   Half up_;
   std::vector<Analysis> effects_;  // determine the stages; for PostgreSQL, the analyses themselves
   std::vector<ClassifiedStatement> classified_;
+  std::optional<Stage> decided_;  // by `migrate`, if the statements were read in context
   std::vector<Piece> pieces_;
   std::vector<File> files_;
   std::vector<std::string> notes_;
@@ -882,6 +901,8 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";
     return result;
   }
+  if (has_own_transactions(options.dialect, migration.up))
+    return split_between_transactions(migration, before, options);
   return Splitter(migration, before, options).split();
 }
 

@@ -222,6 +222,9 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
   notes_.push_back(place_ + ": " + described(action) +
                    " becomes the last column of the table, and keeps its old type until the post-deploy migrations");
+  notes_.push_back(place_ + ": prepared statements that return " + described(action) +
+                   " fail after the swap, and a prepared SELECT * after each stage (\"cached plan must not change "
+                   "result type\"); reconnect the application then, unless its driver prepares them again");
   return pieces;
 }
 
