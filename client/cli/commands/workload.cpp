@@ -15,8 +15,7 @@ int run_command(const Context& context, const WorkloadArgs&) {
     return fail(context, kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
   }
   const auto failed = [&](const Error& error) {
-    return fail(context, context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase,
-                error.message);
+    return fail(context, context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase, error);
   };
   const migration::TargetOptions options = target_options(context);
   const auto target = migration::open_target(s.database, options);  // also checks that the replicas follow it

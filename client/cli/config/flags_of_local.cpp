@@ -16,8 +16,9 @@ bool reads_database_url(const Settings& s) {
 std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
   if (args.local_given) {
     if (!args.coordination_given && !args.break_glass) return {};
-    return "--local runs without a daemon, so it cannot be combined with --target, --party, --quorum, --expect, --vote "
-           "or --break-glass; remove either";
+    return "--local runs without a daemon, so it cannot be combined with --target, --party, --quorum, --expect, "
+           "--vote, "
+           "--unused-for or --break-glass; remove either";
   }
   if (!args.coordination_given && !args.break_glass && s.party.empty() && !s.quorum && s.expect.empty()) return {};
   return "local is set in syzygy.toml or SYZYGY_LOCAL, but this run also has settings for coordination. Pass "

@@ -52,7 +52,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   // Runs before unset flags are filled from the environment and syzygy.toml.
   sub->callback([&args, &s] {
     args.local_given = s.local;
-    args.coordination_given = !s.target.empty() || !s.party.empty() || s.quorum || !s.expect.empty() || s.vote;
+    args.coordination_given =
+        !s.target.empty() || !s.party.empty() || s.quorum || !s.expect.empty() || s.vote || args.unused_for.count() > 0;
   });
   sub->footer(std::string(R"(Examples:
   syzygy migrate --local                                                # a development database, from DATABASE_URL

@@ -32,9 +32,9 @@ std::set<std::string> foreign_history_tables(const migration::Snapshot& snapshot
 }  // namespace
 
 std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args) {
-  if (args.unused_for.count() == 0 || args.plan_only) return "";
+  if (args.unused_for.count() == 0 || args.plan_only || settings.local) return "";
   const char* why = dialect_of(settings.database) == Dialect::kSqlite ? "needs PostgreSQL's pg_stat_statements"
-                    : args.break_glass                                ? "is not checked in a run without the daemon"
+                    : args.break_glass                                ? "cannot be combined with --break-glass"
                                                                       : nullptr;
   return why == nullptr ? "" : std::string("--unused-for ") + why + "; pass --unused-for 0 to apply without the check";
 }

@@ -21,7 +21,8 @@
 
 namespace syzygy::cli {
 
-// Why --unused-for cannot protect this kind of run; empty if it can, or was not requested.
+// Why --unused-for cannot protect this kind of run; empty if it can, or was not requested. --local
+// ignores a configured value, like every setting for coordination.
 std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args);
 
 class UsageVeto {
