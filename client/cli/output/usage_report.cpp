@@ -88,18 +88,19 @@ std::string hold_line(const workload::HeldStep& held, Duration window) {
   return start + "the usage of " + removed_objects(held.step) + " is unknown";
 }
 
-std::string hold_details(const workload::HeldStep& held, Duration window) {
+std::string hold_details(const workload::HeldStep& held) {
   const workload::UsageVerdict& verdict = held.verdict;
-  std::string report = hold_line(held, window);
-  const std::size_t listed = std::min(verdict.obstacles.size(), activity::kEvidenceMax);
-  for (std::size_t i = 0; i < listed; ++i) report += "\ndetail: " + legible(obstacle_text(verdict.obstacles[i]));
-  if (listed < verdict.obstacles.size())
-    report += fmt::format("\ndetail: and {} more", verdict.obstacles.size() - listed);
   if (verdict.obstacles.empty()) {
-    report += fmt::format("\ndetail: no call in {}; calls before that: {}", duration_text(verdict.quiet),
-                          verdict.earlier_calls);
+    return fmt::format("detail: no call in {}; calls before that: {}", duration_text(verdict.quiet),
+                       verdict.earlier_calls);
   }
-  return report;
+  std::string lines;
+  const std::size_t listed = std::min(verdict.obstacles.size(), activity::kEvidenceMax);
+  for (std::size_t i = 0; i < listed; ++i) {
+    lines += (i == 0 ? "detail: " : "\ndetail: ") + legible(obstacle_text(verdict.obstacles[i]));
+  }
+  const std::size_t omitted = verdict.obstacles.size() - listed;
+  return omitted == 0 ? lines : lines + fmt::format("\ndetail: and {} more", omitted);
 }
 
 std::string hold_hint(const workload::HeldStep& held) {

@@ -11,8 +11,8 @@ namespace syzygy::cli {
 // One line that changes only with the reason: "0007_drop_note is held by --unused-for: column orders.note is in use".
 std::string hold_line(const workload::HeldStep& held, Duration window);
 
-// That line, then one for each statement or other reason.
-std::string hold_details(const workload::HeldStep& held, Duration window);
+// A line for each statement or other reason.
+std::string hold_details(const workload::HeldStep& held);
 // What to do after the timeout.
 std::string hold_hint(const workload::HeldStep& held);
 

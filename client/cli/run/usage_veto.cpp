@@ -2,6 +2,7 @@
 
 #include <set>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "client/cli/output/exit_codes.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr Duration kVetoTurn{100};
 constexpr Duration kVetoRereadEvery{5'000};
+constexpr std::size_t kVetoExplainedMax = 100;  // later reasons appear only in the final message
 
 // Syzygy reads them itself, so they would never be unused.
 std::set<std::string> foreign_history_tables(const migration::Snapshot& snapshot) {
@@ -62,17 +64,18 @@ Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migrat
 std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& id, BootTime deadline,
                                                   const std::stop_token& stop, const std::function<void()>& reread) {
   BootTime reread_at = BootClock::now() + kVetoRereadEvery;
-  std::set<std::string> explained;
+  std::set<std::tuple<workload::Obstacle::Kind, std::string, std::string>> explained;
   auto held = monitor_->held(id);
   for (; held; held = monitor_->held(id)) {
     activity_->hold(hold_activity(*held, window_));
     if (BootClock::now() >= deadline) break;
-    const std::string line = hold_line(*held, window_);
-    if (held->verdict.obstacles.empty() || !explained.insert(line).second) {
-      context_.reporter.now(line);
-    } else {
-      context_.reporter.say(hold_details(*held, window_));
+    bool news = false;
+    for (const workload::Obstacle& obstacle : held->verdict.obstacles) {
+      if (explained.size() == kVetoExplainedMax) break;
+      news |= explained.emplace(obstacle.kind, obstacle.server, obstacle.use.statement).second;
     }
+    context_.reporter.now(hold_line(*held, window_));
+    if (news) context_.reporter.say(hold_details(*held));
     context_.reporter.tick();
     if (!migration::pause(kVetoTurn, stop)) break;
     if (reread && BootClock::now() >= reread_at) {
@@ -86,8 +89,8 @@ std::optional<workload::HeldStep> UsageVeto::wait(const std::optional<StepId>& i
 }
 
 std::string UsageVeto::timeout_text(const workload::HeldStep& held) const {
-  return "timed out after " + duration_text(context_.settings.timeout) + ": " + hold_details(held, window_) + "\n" +
-         hold_hint(held);
+  return "timed out after " + duration_text(context_.settings.timeout) + ": " + hold_line(held, window_) + "\n" +
+         hold_details(held) + "\n" + hold_hint(held);
 }
 
 std::optional<Ended> UsageVeto::await(BootTime deadline, const std::function<void()>& reread) {
