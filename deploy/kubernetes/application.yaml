@@ -580,7 +580,7 @@ spec:
                     [ "$code" = 85 ] || [ "$code" = 86 ] || exit "$code"
                     [ "$SECONDS" -lt "$WAIT_SECONDS" ] || break
                   done
-                  echo "The vote is recorded and the post-deploy migrations are pending. The next scheduled run tries again."
+                  echo "The post-deploy migrations are pending. The next scheduled run tries again."
                 - post-deploy
                 - syzygy
                 - migrate

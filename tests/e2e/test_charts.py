@@ -160,6 +160,10 @@ class RenderedTest(unittest.TestCase):
         for name in first:
             self.assertLessEqual(len(name), 52, "of a CronJob")
 
+    def test_unused_for_extends_the_timeout(self) -> None:
+        command = command_of(charts.render("orders", "example", "syzygy.postDeploy.unusedFor=10m"), "CronJob")
+        self.assertLessEqual({"--unused-for=10m", "--timeout=660s"}, set(command))
+
     def test_the_backfill_cron_job_is_optional(self) -> None:
         default = charts.render("o" * 53, "example")
         self.assertEqual(charts.render("o" * 53, "example", "syzygy.backfill=null"), default, "as with the reused values of 0.1.0")

@@ -40,6 +40,7 @@ preDeploy:
 postDeploy:
   enabled: true
   hold: "" # the rollback window after the last instance that lacks a migration stops, for example 2h; default: `hold` in syzygy.toml, or none
+  unusedFor: "" # hold a drop or rename until the object has been unused for this long, for example 10m; it is added to `timeout`
   schedule: "*/5 * * * *"
   timeout: 1m # how long one run waits for the release gate; the next run continues
   args: []

@@ -96,8 +96,8 @@ while :; do
   [ -z "$stopping" ] || exit 143
   code=0
   "$@" || code=$?
-  # 85: another party is applying. 86: the release gate is closed. The vote is recorded in both cases.
+  # 85: another party is applying. 86: the release gate is closed, or --unused-for holds a migration.
   [ "$code" = 85 ] || [ "$code" = 86 ] || exit "$code"
   [ "$SECONDS" -lt "$WAIT_SECONDS" ] || break
 done
-echo "The vote is recorded and the post-deploy migrations are pending. The next scheduled run tries again."
+echo "The post-deploy migrations are pending. The next scheduled run tries again."

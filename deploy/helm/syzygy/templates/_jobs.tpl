@@ -83,7 +83,11 @@ spec:
 {{- end -}}
 {{- /* A longer wait is split into attempts of one minute, with a rollout check before each. */ -}}
 {{- $wait := include "syzygy.seconds" $s.postDeploy.timeout | atoi | max 1 -}}
-{{- $args = concat (append $args (printf "--timeout=%ds" (min $wait 60))) ($s.postDeploy.args | default list) -}}
+{{- $window := include "syzygy.seconds" $s.postDeploy.unusedFor | atoi -}}
+{{- with include "syzygy.text" $s.postDeploy.unusedFor -}}
+{{- $args = append $args (print "--unused-for=" .) -}}
+{{- end -}}
+{{- $args = concat (append $args (printf "--timeout=%ds" (add $window (min $wait 60)))) ($s.postDeploy.args | default list) -}}
 {{- $account := $s.jobs.serviceAccountName -}}
 {{- $rollout := $s.postDeploy.rollout -}}
 {{- if and $rollout.enabled (not $account) -}}
@@ -135,7 +139,7 @@ spec:
     spec:
       backoffLimit: 0
       # Removes a pod that never starts, which would block all later runs. A running migration continues for the grace period.
-      activeDeadlineSeconds: {{ add $wait 3600 }}
+      activeDeadlineSeconds: {{ add $wait $window 3600 }}
       template:
         {{- include "syzygy.migratePod" (dict "context" . "args" $args "account" $account "waitSeconds" $wait) | nindent 8 }}
 {{- end -}}
