@@ -93,6 +93,8 @@ set_tests_properties(compare PROPERTIES TIMEOUT 1800 LABELS "python;e2e;longest"
   ENVIRONMENT "SYZYGYD=$<TARGET_FILE:syzygyd>;SYZYGY=$<TARGET_FILE:syzygy>")
 # Runs the other migration tools (support/tools.py).
 e2e_python(e2e_tools tests.e2e.test_tools SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
+e2e_python(e2e_format_oracle tests.e2e.test_format_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
+e2e_python(e2e_cli_formats tests.e2e.test_cli_formats SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 # These need only the standard library, chromium, chromedriver and redis-server.
 foreach(module activity dashboard on_call states)
   add_test(NAME e2e_dashboard_${module} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}

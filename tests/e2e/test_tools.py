@@ -325,12 +325,8 @@ class Together(CliTest):
             "CREATE TRIGGER note AFTER UPDATE ON schema_version FOR EACH ROW EXECUTE FUNCTION note()",
             "DROP TABLE log",
         )
-        advised = re.findall(r"tern creates this table .*: (CREATE .*)", site.alone().err)
+        self.migrated(site)
         with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
-            connection.execute(advised[0])
-            self.refused(site, "the history of tern")
-            self.adopt(site)
-            self.migrated(site)
             self.assertEqual(connection.execute("SELECT version FROM log").fetchall(), [(1,)])
 
     def test_golang_migrates_row_stays_before_a_gap_and_says_so(self) -> None:

@@ -1,6 +1,6 @@
 """Third-party programs that the tests run, at pinned versions. A program of the same name on PATH is never used.
 
-    python -m tests.e2e.support.tools [migration-tools] [helm] [app-servers]
+    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers]
 
 ./dev runs that command before it starts ctest, so that downloads and compilation neither count against a test's timeout nor compete
 with it for the CPU. Under plain ctest, the first test that needs a program installs it.
@@ -44,6 +44,16 @@ _GO_MIGRATION_TOOLS = (
     GoProgram("github.com/jackc/tern/v2@v2.3.3"),
 )
 _NPM_MIGRATION_TOOLS = ("dbmate@2.27.0", "node-pg-migrate@7.9.1", "pg@8.16.3")
+_DRIZZLE = ("drizzle-orm@0.45.4", "pg@8.16.3")
+_PRISMA = (
+    "@prisma/schema-engine-wasm@8.1.0-2.59be4fda12412a79eeb9c2ae727b6aa723593323",
+    "@prisma/adapter-pg@7.10.1",
+    "@prisma/driver-adapter-utils@7.10.1",
+)
+_SUPABASE = ("supabase@3.5.0",)
+_ATLAS = ("atlasgo=1.1.0",)
+_JAVA = ("openjdk=21", "maven=3.9")
+_FLYWAY = ("org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.7")
 _HELM = GoProgram("helm.sh/helm/v4/cmd/helm@v4.2.4")
 _PGROLL = GoProgram("github.com/xataio/pgroll@v0.14.0", cgo=True, optimized=True)
 _APP_SERVERS = ("gunicorn==27.0.1", "pyuwsgi==2.0.31", "celery==5.7.0", "uvicorn==0.58.0")
@@ -63,6 +73,43 @@ def tools() -> str:
         (directory / "bin" / "node-pg-migrate").symlink_to("../node_modules/.bin/node-pg-migrate")
 
     return str(_cached("migration-tools", (_GO, _NODE, _GO_MIGRATION_TOOLS, _NPM_MIGRATION_TOOLS), install) / "bin")
+
+
+def drizzle() -> str:
+    """A directory for NODE_PATH that contains drizzle-orm."""
+    return str(_npm_packages("drizzle", _DRIZZLE))
+
+
+def prisma() -> str:
+    """A directory for NODE_PATH that contains Prisma's schema engine."""
+    return str(_npm_packages("prisma", _PRISMA))
+
+
+def supabase() -> str:
+    """The path of Supabase's CLI."""
+    return str(min(_npm_packages("supabase", _SUPABASE).glob("@supabase/cli-*/bin/supabase")))
+
+
+def atlas() -> str:
+    """The path of atlas. Needs micromamba."""
+    return str(_cached("atlas", _ATLAS, functools.partial(_conda_install, _ATLAS)) / "env" / "bin" / "atlas")
+
+
+def flyway() -> list[str]:
+    """A java command with Flyway on its class path. Needs micromamba."""
+
+    def install(directory: Path) -> None:
+        _conda_install(_JAVA, directory)
+        dependency = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
+        (directory / "pom.xml").write_text(
+            "<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>test</artifactId><version>1</version>"
+            f"<dependencies>{''.join(dependency.format(*pin.split(':')) for pin in _FLYWAY)}</dependencies></project>"
+        )
+        copy = ["--quiet", "--file", str(directory), "dependency:copy-dependencies", "-DoutputDirectory=jars"]
+        _run([directory / "env" / "bin" / "mvn", *copy], {"JAVA_HOME": str(directory / "env" / "lib" / "jvm")})
+
+    directory = _cached("flyway", (_JAVA, _FLYWAY), install)
+    return [str(directory / "env" / "bin" / "java"), "-XX:TieredStopAtLevel=1", "--class-path", f"{directory}/jars/*"]
 
 
 def helm() -> str:
@@ -126,6 +173,20 @@ def _go_install(program: GoProgram, directory: Path) -> None:
     _run([_toolchain() / "bin" / "go", "install", *flags, "-tags", program.tags, program.package], environment)
 
 
+def _npm_packages(name: str, packages: tuple[str, ...]) -> Path:
+    def install(directory: Path) -> None:
+        npm = _toolchain() / "bin" / "npm"
+        _run([npm, "install", "--silent", "--ignore-scripts", "--prefix", directory, *packages], _toolchain_environment())
+
+    return _cached(name, packages, install) / "node_modules"
+
+
+def _conda_install(packages: tuple[str, ...], directory: Path) -> None:
+    if shutil.which("micromamba") is None:
+        raise InstallError(f"could not install {', '.join(packages)}\nhint: install micromamba, then rerun the command.")
+    _run(["micromamba", "create", "--yes", "--quiet", "--prefix", directory / "env", "--channel", "conda-forge", *packages], {})
+
+
 def _pip_install(python: Path, *arguments: str) -> None:
     _run([python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *arguments], {})
 
@@ -136,7 +197,7 @@ def _run(command: list[str | Path], environment: dict[str, str]) -> None:
     if done.returncode != 0:
         raise InstallError(
             f"could not install a test tool: {' '.join(map(str, command))}\n{done.stderr.rstrip()}\n"
-            "hint: check that PyPI, the npm registry and the Go module proxy are reachable, then rerun the command."
+            "hint: check that its package registry is reachable, then rerun the command."
         )
 
 
@@ -145,7 +206,7 @@ class InstallError(Exception):
 
 
 def main() -> int:
-    installers = {"migration-tools": tools, "helm": helm, "app-servers": app_servers}
+    installers = {"migration-tools": tools, "drizzle": drizzle, "helm": helm, "app-servers": app_servers}
     parser = argparse.ArgumentParser(description="Install the third-party programs that the tests run.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(installers))
     names = parser.parse_args().names
