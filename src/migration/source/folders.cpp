@@ -154,7 +154,9 @@ Result<std::vector<Migration>> read_diesel(const Listing& listing, const SourceO
   }
   if (migrations.empty()) return nothing_in(listing, "up.sql");
   tell_ignored(listing, options, "Diesel", "up.sql");
-  std::ranges::stable_sort(migrations, [](const Migration& a, const Migration& b) { return a.id.value < b.id.value; });
+  std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
+    return a.id != b.id ? a.id < b.id : a.script < b.script;
+  });
   return migrations;
 }
 

@@ -5,7 +5,6 @@
 
 #include "base/name.h"
 #include "migration/source/formats.h"
-#include "migration/source/order.h"
 
 namespace syzygy {
 namespace {
@@ -115,7 +114,10 @@ class SectionReader {
 Result<std::vector<Migration>> read_sql_migrate(const Listing& listing, const SourceOptions& options) {
   auto migrations = read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); });
   if (!migrations) return migrations;
-  std::ranges::stable_sort(*migrations, IdOrder{}, &Migration::id);  // files of one number stay in name order
+  std::ranges::sort(*migrations, [](const Migration& a, const Migration& b) {
+    const auto order = compare_ids(a.id.value, b.id.value);
+    return order != 0 ? order < 0 : a.script < b.script;
+  });
   return migrations;
 }
 
