@@ -1,6 +1,7 @@
 #include "migration/plan/plan.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <span>
 #include <tuple>
@@ -95,6 +96,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   }
   planned.no_transaction = !mode.atomic;
   planned.decision = std::move(decision);
+  planned.backfill = script.backfill;
   return planned;
 }
 
@@ -155,6 +157,7 @@ class Planner {
 
   Result<MigrationPlan> make(const std::vector<AppliedStep>& applied) {
     for (const AppliedStep& step : applied) applied_.emplace(step.id, &step);
+    note_backfills();
     if (request_.to && request_.revert_to) {
       return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
                      "--to and --revert-to cannot be used together; pass only one");
@@ -190,6 +193,54 @@ class Planner {
   }
 
  private:
+  // --- incomplete backfills
+
+  void note_backfills() {
+    for (const Migration& migration : migrations_) {
+      if (!is_background(migration)) continue;
+      if (const auto applied = applied_.find(migration.id); applied != applied_.end()) {
+        backgrounds_.push_back(applied->second);
+      }
+    }
+    if (!request_.backfills) return;
+    for (const IncompleteBackfill& backfill : *request_.backfills) {
+      const StepId& id = backfill.step.id;
+      incomplete_.emplace(id, &backfill);
+      if (!backfill.background) continue;
+      const Migration* file = order_.find(id);
+      if (file != nullptr || !backfill.cancelled)
+        dependents_.add(request_.dialect, id, backfill.statement, backfill.key);
+      // An edited file is queued again.
+      if (file != nullptr && !file->up.cannot_run && !same_file(backfill.step.content, file->up.content)) {
+        applied_.erase(id);
+      }
+    }
+    may_wait_ = !dependents_.empty() || std::ranges::any_of(migrations_, [&](const Migration& migration) {
+      return is_background(migration) && !applied_.contains(migration.id);
+    });
+  }
+
+  static bool is_background(const Migration& migration) {
+    return migration.up.backfill && migration.up.backfill->background;
+  }
+
+  // Rejects an edit after which some rows would be changed twice, or by two different statements.
+  [[nodiscard]] Result<void> check_backfill_edit(const PlannedStep& step) const {
+    const auto earlier = incomplete_.find(step.step.id);
+    if (earlier == incomplete_.end()) return {};
+    const std::string_view statement = step.backfill ? step.statements.front().text : std::string_view();
+    if (where_to_start(request_.dialect, *earlier->second, step.step, statement) != BackfillStart::kRefused) return {};
+    return refuse("BACKFILL_EDITED", step.file + ": " + edited_backfill_text(step.step.id, request_.command_flags),
+                  {{"id", step.step.id.value}, {"file", step.file}});
+  }
+
+  // Whether the migration may have waited for a background backfill while the later one was applied.
+  [[nodiscard]] bool may_have_been_overtaken(const StepId& id, const AppliedStep& later) const {
+    return std::ranges::any_of(backgrounds_, [&](const AppliedStep* backfill) {
+      return order_.precedes(backfill->id, id) && backfill > &later;  // by their order in the history
+    });
+  }
+
   // True if "R__views@5d41402abc4b" is applied and the directory has a different version of R__views.
   [[nodiscard]] bool has_newer_text(const StepId& id) const {
     const auto at = id.value.find('@');
@@ -295,12 +346,13 @@ class Planner {
     if (request_.allow_out_of_order || pending.decision.source == StageSource::kNoStatements) return {};
     if (auto visible = check_visible_to_gate(pending); !visible) return visible;
     const StepId& id = pending.migration->id;
-    if (pending.migration->any_order) return {};
+    if (pending.migration->any_order || incomplete_.contains(id)) return {};
     const AppliedStep* highest_step = nullptr;
     bool all_pre_deploy = true;
     for (const AppliedStep* later : applied_after(id)) {
       // Earlier versions applied every directory by number, and such a database must be able to continue.
       if (!has_number(later->id) || IdOrder{}(later->id, id)) continue;
+      if (may_have_been_overtaken(id, *later)) continue;
       highest_step = later;
       all_pre_deploy = all_pre_deploy && later->stage == Stage::kPreDeploy;
     }
@@ -361,7 +413,7 @@ class Planner {
     // SQLite's net effects use names as written.
     const std::vector<Analysis>& analyses = migration.schema.empty() ? classified(migration, read) : of_project;
     qualify(request_.dialect, read.analyses, schema_);
-    if (request_.stage != PlanStage::kAll) {
+    if (request_.stage != PlanStage::kAll || may_wait_) {
       read.footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
     // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
@@ -472,7 +524,8 @@ class Planner {
       const bool open = stage_ != PlanStage::kAll && pending.decision.question;
       if (open) question.about.push_back({&migration, &pending.decision});
       if (!open) {
-        auto placed = place(pending, blocked);
+        auto placed =
+            place(pending, std::span(all).subspan(static_cast<std::size_t>(&pending - all.data()) + 1), blocked);
         if (placed) continue;
         if (!refused) refused = std::move(placed.error());
       }
@@ -590,10 +643,43 @@ class Planner {
            " first, and once no code from the previous release is running, run " + command + "; then ship this one";
   }
 
-  // Adds the migration to the plan, or defers it.
-  Result<void> place(Pending& pending, Blocked& blocked) {
+  // Leaves the migration out if it depends on a background backfill, or on a migration that waits for one.
+  bool waits_for_backfill(const Pending& pending, const Footprint& footprint) {
+    if (!may_wait_) return false;
     const Migration& migration = *pending.migration;
-    const Footprint footprint = stage_ == PlanStage::kAll ? Footprint{} : std::move(pending.read.footprint);
+    auto dependency = dependents_.find(request_.dialect, migration, pending.read.statements, pending.read.analyses);
+    if (const auto obstacle = dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_)) {
+      const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
+      dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
+    }
+    if (!dependency) return false;
+    waiting_.reasons.emplace(migration.id, &pending);
+    waiting_.touched.add(waiting_.in_order.size(), footprint);
+    waiting_.in_order.push_back(&pending);
+    result_.waiting.push_back({migration.id, pending.decision.stage, dependency->backfill, dependency->why});
+    return true;
+  }
+
+  // Whether the plan only queues a background backfill. A first deployment must apply everything in one round, so it
+  // runs a backfill that a later migration needs.
+  bool queues(const PlannedStep& step, std::span<const Pending> later) {
+    if (!request_.backfills) return false;
+    const std::string& statement = step.statements.front().text;
+    if (!result_.first_deployment_reason.empty()) {
+      BackfillDependents of_this;
+      of_this.add(request_.dialect, step.step.id, statement, step.backfill->by);
+      return std::ranges::none_of(later, [&](const Pending& one) {
+        return of_this.find(request_.dialect, *one.migration, one.read.statements, one.read.analyses).has_value();
+      });
+    }
+    dependents_.add(request_.dialect, step.step.id, statement, step.backfill->by);
+    return true;
+  }
+
+  // Adds the migration to the plan, or defers it.
+  Result<void> place(Pending& pending, std::span<const Pending> later, Blocked& blocked) {
+    const Migration& migration = *pending.migration;
+    const Footprint footprint = std::move(pending.read.footprint);
     const auto obstacle = obstacle_of(migration, footprint, blocked);
     const auto hold_back = [&](const Pending& by, std::string why) {
       blocked.reasons.emplace(migration.id, &by);
@@ -624,11 +710,13 @@ class Planner {
                      {"depends_on", by.migration->id.value},
                      {"depends_on_file", by.migration->up.path}});
     }
+    if (waits_for_backfill(pending, footprint)) return {};
     if (auto closed = check_access(pending, false); !closed) return closed;
-    result_.steps.push_back(planned(migration, migration.id, Direction::kUp, migration.up, std::move(pending.read),
-                                    pending.decision, stage_));
-    result_.steps.back().overtakes = !result_.held_back.empty();
-    return {};
+    PlannedStep& step = result_.steps.emplace_back(planned(migration, migration.id, Direction::kUp, migration.up,
+                                                           std::move(pending.read), pending.decision, stage_));
+    step.overtakes = !result_.held_back.empty();
+    if (is_background(migration)) step.backfill->background = queues(step, later);
+    return check_backfill_edit(step);
   }
 
   // --- backwards
@@ -640,6 +728,15 @@ class Planner {
         !named && (request_.revert_to->value == "zero" || same_id(*request_.revert_to, StepId{"0"}));
     if (!named && !everything) {
       return unknown_step("--revert-to", *request_.revert_to);
+    }
+    std::deque<AppliedStep> cancelled;
+    for (const auto& [id, backfill] : incomplete_) {
+      const bool in_range = everything || order_.precedes(*request_.revert_to, id);
+      if (!in_range || backfill->step.direction != Direction::kUp) continue;
+      if (!backfill->cancelled) return std::unexpected(cannot_revert_backfill(id, request_.command_flags));
+      if (applied_.contains(id)) continue;
+      const AppliedStep& step = cancelled.emplace_back(AppliedStep{id, backfill->step.content, backfill->step.stage});
+      in_order_.insert(in_order_.end() - std::ssize(applied_after(id)), &step);
     }
     // A repeatable migration is never reverted: its next version replaces it.
     const auto reverted =
@@ -700,8 +797,24 @@ class Planner {
     return footprint_of(request_.dialect, up->statements, up->analyses, {});
   }
 
+  // The down migration was written for a table in which every row was changed, so it does not run.
+  void forget_cancelled_backfill(const StepId& id, const Migration* file) {
+    Script nothing;
+    nothing.path = file != nullptr ? file->up.path : id.value;
+    nothing.content = sha256_hex("");
+    const StageDecision decision{Stage::kPreDeploy, StageSource::kNoStatements,
+                                 "forgets the cancelled backfill; the rows that it changed stay changed"};
+    result_.steps.push_back(
+        planned(file != nullptr ? *file : Migration{}, id, Direction::kDown, nothing, Read{}, decision, stage_));
+  }
+
   Result<void> revert(const AppliedStep& applied, Left& left) {
     const Migration* found = order_.find(applied.id);
+    if (const auto backfill = incomplete_.find(applied.id);
+        backfill != incomplete_.end() && backfill->second->step.direction == Direction::kUp) {
+      forget_cancelled_backfill(applied.id, found);
+      return {};
+    }
     if (found == nullptr) {
       return refuse(
           "REVERT_NOT_IN_DIRECTORY",
@@ -759,9 +872,10 @@ class Planner {
                     {{"id", migration.id.value}, {"file", down.path}, {"child", child->id.value}});
     }
     // Use the id as the history spells it, which may differ from the directory's spelling.
-    result_.steps.push_back(
+    PlannedStep& step = result_.steps.emplace_back(
         planned(migration, applied.id, Direction::kDown, down, std::move(*read), std::move(*decision), stage_));
-    return {};
+    if (step.backfill) step.backfill->background = false;  // the earlier down migrations must not overtake it
+    return check_backfill_edit(step);
   }
 
   const std::vector<Migration>& migrations_;
@@ -778,6 +892,11 @@ class Planner {
   AppliedById applied_;
   std::vector<const AppliedStep*> in_order_;  // in the directory's order, without repeatable migrations
   std::optional<std::size_t> start_;          // see begins_with()
+  std::map<StepId, const IncompleteBackfill*, IdOrder> incomplete_;
+  BackfillDependents dependents_;  // of the background backfills that are queued, or that this plan queues
+  Blocked waiting_;                // for those
+  bool may_wait_ = false;
+  std::vector<const AppliedStep*> backgrounds_;  // the background backfills that are complete or queued
   MigrationPlan result_;
 };
 

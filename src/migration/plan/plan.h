@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/plan.h"
 #include "base/result.h"
+#include "migration/plan/backfills.h"
 #include "migration/plan/first_deployment.h"
 #include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
@@ -42,6 +43,8 @@ struct PlanRequest {
   bool for_author = false;          // checking files under review: errors advise only changes to the files
   std::stop_token quit = {};        // polled for each statement; the error is STOPPED
   CommandFlags command_flags = {};  // for the commands that errors suggest
+  // Those of the target. nullopt: the plan is not for an applier, so no backfill is queued and nothing waits for one.
+  std::optional<std::vector<IncompleteBackfill>> backfills = {};
 };
 
 // One step, with everything needed to apply it.
@@ -53,7 +56,16 @@ struct PlannedStep {
   std::vector<Analysis> analyses;     // of the statements, at the same positions
   bool no_transaction = false;        // runs outside a transaction; then step.atomic is false
   StageDecision decision;
-  bool overtakes = false;  // an earlier migration of the directory is deferred
+  bool overtakes = false;                       // an earlier migration of the directory is deferred
+  std::optional<BackfillMarker> backfill = {};  // its statement runs in batches; `background`: this plan only queues it
+};
+
+// A migration of the requested stage that cannot run before a background backfill is complete.
+struct WaitingStep {
+  StepId id;
+  Stage stage = Stage::kPostDeploy;
+  StepId backfill;
+  std::string why;  // "it drops or changes column price"
 };
 
 struct HeldBack {
@@ -70,6 +82,7 @@ struct MigrationPlan {
   std::string first_deployment_reason;
   std::vector<PlannedStep> steps;
   std::vector<HeldBack> held_back;       // excluded by the requested stage
+  std::vector<WaitingStep> waiting;      // excluded until a backfill is complete
   std::vector<StepId> not_in_directory;  // applied but not in the directory; normal for an older image
   std::optional<StepId> last_known;      // the directory's last id: what a visit reports
   std::optional<StepId> newer;           // the last of not_in_directory, if it follows all of the directory
@@ -78,10 +91,11 @@ struct MigrationPlan {
 // Gives migrations that share a number the ids under which they were applied (assign_ids()).
 void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied);
 
-// REQUIRES: `migrations` as read_directory() gives them, after match_history(). Errors: kFailedPrecondition or
-// kInvalidArgument; reasons STEP_CHANGED, OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages),
-// PLAN_AMBIGUOUS, STEP_UNKNOWN, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to and
-// revert_to together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
+// REQUIRES: `migrations` as read_directory() gives them, after match_history(); `applied` in the order of the history,
+// followed by the queued backfills. Errors: kFailedPrecondition or kInvalidArgument; reasons STEP_CHANGED,
+// OUT_OF_ORDER, STAGE_AMBIGUOUS (never of a plan of both stages), PLAN_AMBIGUOUS, STEP_UNKNOWN, BACKFILL_EDITED,
+// BACKFILL_INCOMPLETE, DOWN_MISSING, REVERT_LEAVES_CHILD, REVERT_NOT_IN_DIRECTORY, PLAN_INVALID (to and revert_to
+// together, too many steps), STOPPED (kCancelled), and those of splitting and transactions.
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                 const PlanRequest& request);
 

@@ -27,6 +27,10 @@ struct Command {
   unsigned groups = 0;  // of the flags that it needs
 };
 
+inline constexpr Command kBackfillCancel{"backfill cancel", kTarget | kDatabase | kDaemon | kReason};
+inline constexpr Command kBackfillResume{"backfill resume", kTarget | kDatabase | kDaemon};
+inline constexpr Command kBackfillRun{"backfill run", kTarget | kDatabase | kDirectory | kDaemon};
+inline constexpr Command kBackfillStatus{"backfill status", kTarget | kDatabase | kDaemon};
 inline constexpr Command kDoctor{"doctor", kDaemon};
 inline constexpr Command kGuardInstall{"guard install", kDatabase};
 inline constexpr Command kHistory{"history", kDatabase};

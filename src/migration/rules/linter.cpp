@@ -93,6 +93,9 @@ class File {
   void lint(std::size_t plan, bool others_have_down) {
     const Script& script = migration_.up;
     auto split = statements_of(options_.dialect, script);
+    if (auto batched = split ? check_backfill(options_.dialect, script, *split) : Result<void>{}; !batched) {
+      split = std::unexpected(std::move(batched.error()));
+    }
     if (!split) {
       known_.directory.begin_migration();
       if (known_.database) known_.database->begin_migration(plan);

@@ -12,7 +12,7 @@ const Rule kUnreadable{
     .triggers =
         "A file name without a number, a duplicate number, or an invalid marker; an unterminated string, comment, "
         "parenthesis or body; a psql or sqlite3 shell command; COPY FROM STDIN in another form than "
-        "pg_dump's. A migration in another language is "
+        "pg_dump's; a backfill that cannot run in batches. A migration in another language is "
         "only a note, and is not checked.",
     .why = "The file cannot be analysed, and `syzygy migrate` refuses to run it.",
     .safe = "Fix the problem that the message describes.",

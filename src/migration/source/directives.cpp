@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kWordsBytesMax = 160;
 constexpr std::string_view kOurName = "syzygy";
-constexpr std::array<std::string_view, 6> kKeys = {"stage", "no-transaction", "depends",
+constexpr std::array<std::string_view, 7> kKeys = {"stage", "no-transaction", "depends", "backfill",
                                                    "down",  "ignore-file",    "ignore"};
 
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }

@@ -27,7 +27,8 @@ constexpr std::string_view kPrefix = "syzygy:";
 
 constexpr std::string_view kKnown =
     "the markers are: -- syzygy:stage pre_deploy|post_deploy, -- syzygy:no-transaction, -- syzygy:depends ID ...|none, "
-    "-- syzygy:down, -- syzygy:ignore RULE because REASON, -- syzygy:ignore-file RULE because REASON";
+    "-- syzygy:backfill [background], -- syzygy:down, -- syzygy:ignore RULE because REASON, -- syzygy:ignore-file RULE "
+    "because REASON";
 
 // Reads the markers of one file in order. `script_` is the current direction.
 class MarkerReader {
@@ -203,6 +204,13 @@ class MarkerReader {
     if (key == "no-transaction") {
       if (!value.empty()) return bad("-- syzygy:no-transaction takes no value; remove the text after it");
       script_->no_transaction = true;
+      return {};
+    }
+    if (key == "backfill") {
+      if (script_->backfill) return bad("a second -- syzygy:backfill; give each backfill a migration of its own");
+      auto marker = read_backfill_marker(dialect_, value);
+      if (!marker) return bad(std::move(marker.error()));
+      script_->backfill = std::move(*marker);
       return {};
     }
     if (key == "depends") {

@@ -2,9 +2,9 @@
 //
 // Supports plain numbered SQL and the formats of a dozen tools (docs/migrations.md; formats.cpp), detected by file
 // names and directives. Syzygy's markers are line comments in any format: `-- syzygy:stage pre_deploy|post_deploy`, `--
-// syzygy:no-transaction`, `-- syzygy:depends 0002 0003|none`, `-- syzygy:down` (plain only) and `--
-// syzygy:ignore[-file] RULE because REASON`. The stage and transaction markers apply to the direction that contains
-// them.
+// syzygy:no-transaction`, `-- syzygy:backfill`, `-- syzygy:depends 0002 0003|none`, `-- syzygy:down` (plain only) and
+// `-- syzygy:ignore[-file] RULE because REASON`. The stage, transaction and backfill markers apply to the direction
+// that contains them.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +20,7 @@
 #include "base/plan.h"
 #include "base/result.h"
 #include "base/step_order.h"
+#include "migration/source/backfill_marker.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
 
@@ -42,7 +43,8 @@ struct Script {
   std::size_t first_line = 1;  // of text in that file
   std::optional<Stage> stage;  // -- syzygy:stage; in a down script: the stage of the revert itself
   std::size_t stage_line = 0;
-  bool no_transaction = false;  // -- syzygy:no-transaction
+  bool no_transaction = false;                            // -- syzygy:no-transaction
+  std::optional<BackfillMarker> backfill = std::nullopt;  // -- syzygy:backfill
 
   friend bool operator==(const Script&, const Script&) = default;
 };

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "migration/schema/names.h"
+#include "migration/sql/batched_statement.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -81,6 +82,20 @@ bool has_whole_transactions(const std::vector<Analysis>& analyses) {
 
 }  // namespace
 
+Result<void> check_backfill(Dialect dialect, const Script& script, const std::vector<Statement>& statements) {
+  if (!script.backfill) return {};
+  std::string why =
+      "-- syzygy:backfill needs exactly one statement, an UPDATE or DELETE. Move any others to another migration";
+  if (statements.size() == 1) {
+    const auto batched = read_batched(dialect, statements.front().text);
+    if (batched) return {};
+    why = "this statement cannot run as a backfill: " + batched.error();
+  }
+  const Place place{statements.empty() ? script.first_line : statements.back().place.line, 1};
+  return failure(ErrorCode::kFailedPrecondition, "BACKFILL_REFUSED", at(script.path, place) + ": " + why,
+                 {{"file", script.path}, {"line", std::to_string(place.line)}});
+}
+
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
                                          const std::vector<Analysis>& analyses) {
@@ -89,6 +104,8 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                    at(script.path, statement.place) + ": " + std::move(why),
                    {{"file", script.path}, {"line", std::to_string(statement.place.line)}});
   };
+  if (auto checked = check_backfill(dialect, script, statements); !checked) return std::unexpected(checked.error());
+  if (script.backfill) return TransactionMode{false, false};
   std::size_t first = 0;
   std::size_t last = statements.size();
   std::size_t begin = 0;

@@ -3,7 +3,7 @@
 // A script is atomic if it has no transaction control and every statement is allowed in a transaction block. A file
 // wrapped in a plain BEGIN ... COMMIT, optionally after SET statements, is also atomic: our transaction replaces its
 // own. A file with other complete transactions runs as written, outside ours. Anything else is an error unless it has
-// `-- syzygy:no-transaction`.
+// `-- syzygy:no-transaction`. A backfill is not atomic: it has a transaction for each batch.
 #pragma once
 
 #include <cstddef>
@@ -27,8 +27,11 @@ struct TransactionMode {
   std::size_t begin = 0;
 };
 
+// Rejects a script with `-- syzygy:backfill` that cannot run in batches. Error: BACKFILL_REFUSED, as below.
+Result<void> check_backfill(Dialect dialect, const Script& script, const std::vector<Statement>& statements);
+
 // Errors (kFailedPrecondition, metadata "file", "line"): reason TRANSACTION_CONTROL, NOT_IN_TRANSACTION,
-// ENUM_VALUE_IN_USE, FREES_LOCKS.
+// ENUM_VALUE_IN_USE, FREES_LOCKS, BACKFILL_REFUSED.
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
                                          const std::vector<Analysis>& analyses);

@@ -1,0 +1,27 @@
+#include "migration/source/backfill_marker.h"
+
+#include "base/name.h"
+#include "migration/sql/tokens.h"
+
+namespace syzygy {
+
+std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect, std::string_view options) {
+  const TokenList tokens(dialect, options);
+  BackfillMarker marker;
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].is("BACKGROUND") && !marker.background) {
+      marker.background = true;
+    } else if (tokens[i].is("BY") && marker.by.empty() && tokens[i + 1].text == "=" && tokens.is_name(i + 2)) {
+      do {
+        i += 2;
+        marker.by.push_back(tokens.name(i));
+      } while (tokens[i + 1].text == "," && tokens.is_name(i + 2));
+    } else {
+      return std::unexpected("-- syzygy:backfill does not accept \"" + printable(options.substr(tokens[i].offset)) +
+                             "\"; its options are background and by=COLUMN,..., each at most once");
+    }
+  }
+  return marker;
+}
+
+}  // namespace syzygy
