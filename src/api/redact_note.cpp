@@ -68,6 +68,8 @@ constexpr std::string_view kNotePhrases[] = {
     "still running after {time}",
     "resuming at statement {n} of {n}; an earlier run applied the preceding ones",
     "resuming at page {n} of {n}",
+    "resuming at row {n} of {n}",
+    "deleting from {word}",
     "completing a statement that an earlier run left unfinished",
     "dropped the INVALID index {text} left by an earlier build; rebuilding it",
     "PostgreSQL {word} at {word} has not answered for {time} and accepts no new connections {*}",

@@ -29,6 +29,7 @@ ApplyResult GuardedTarget::apply_step(const RunInfo& run, const PlannedStep& ste
 
 ApplyResult GuardedTarget::apply_by_kind(const Context& context) {
   const PlannedStep& step = context.step;
+  if (step.backfill) return apply_keyed_backfill(context);
   if (!step.step.atomic && db_->recovery() != nullptr) {
     std::vector<std::size_t> work;  // the statements that are not settings
     bool only_timeouts = true;      // of those that are: a backfill sets its own, and can apply no others
@@ -41,7 +42,7 @@ ApplyResult GuardedTarget::apply_by_kind(const Context& context) {
     }
     const std::string_view only = work.size() == 1 ? step.statements[work.front()].text : std::string_view();
     if (const auto backfill = only_timeouts ? read_backfill(only) : std::nullopt) {
-      return apply_backfill(context, work.front(), *backfill);
+      return apply_paged_backfill(context, work.front(), *backfill);
     }
     if (const auto validation = read_validation(only)) return apply_validation(context, work.front(), *validation);
   }
@@ -56,16 +57,14 @@ std::vector<StepId> GuardedTarget::applied_after(const Step& step) const {
   return applied;
 }
 
-Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool last, Duration took,
-                                    const RunOptions& waits) {
-  auto done = db_->reset_session();
-  if (done) done = db_->require(ledger_.keeps(kept_->table, kept_->applied.size()));
+Sql<void> GuardedTarget::write_applied(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits) {
+  auto done = db_->require(ledger_.keeps(kept_->table, kept_->applied.size()));
   if (done) done = ledger_.forget_begun(step.id);
   if (done) done = ledger_.write_history(run, step, took);
-  if (done) done = ledger_.write_schema(run.who);
-  if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
-  if (done && last) done = ledger_.write_outcome(run, Outcome::kSucceeded);
-  if (const auto kept = kept_table(kept_->table); done && kept) {
+  // The other tool never learned of a cancelled backfill, so there is nothing to revert in its table.
+  const bool changes = step.direction == Direction::kUp ||
+                       std::ranges::any_of(kept_->applied, [&](const StepId& id) { return same_id(id, step.id); });
+  if (const auto kept = kept_table(kept_->table); done && kept && changes) {
     ForeignWrite row;
     row.if_exists = kept->table;
     row.queries = queries_to_keep(*db_, *kept, step, run.directory, applied_after(step), took, run.who);
@@ -80,6 +79,16 @@ Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool l
     if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kOtherHistory};
   }
   step_.proof = ledger_.is_done(step);
+  return done;
+}
+
+Sql<void> GuardedTarget::write_done(const RunInfo& run, const Step& step, bool last, Duration took,
+                                    const RunOptions& waits) {
+  auto done = db_->reset_session();
+  if (done) done = write_applied(run, step, took, waits);
+  if (done) done = ledger_.write_schema(run.who);
+  if (done && run.first_deployment) done = ledger_.mark_first_deployment(run);
+  if (done && last) done = ledger_.write_outcome(run, Outcome::kSucceeded);
   return done;
 }
 

@@ -37,8 +37,8 @@ std::optional<StepId> first_missing(const Plan& plan, const Snapshot& snapshot) 
   if (plan.opaque) return std::nullopt;
   for (const Step& step : plan.steps) {
     const AppliedRow* row = applied(snapshot, step.id);
-    const bool same = row != nullptr && (row->step.content.empty() || row->step.content == step.content);
-    if (step.direction == Direction::kUp ? !same : row != nullptr) return step.id;
+    const bool other = row != nullptr && !row->step.content.empty() && row->step.content != step.content;
+    if (other || !is_done(snapshot, step)) return step.id;
   }
   return std::nullopt;
 }
@@ -64,8 +64,7 @@ Comparison compare(const Plan& plan, const RoundId& round, const Snapshot& snaps
   for (std::size_t i = 0; i < plan.steps.size(); ++i) {
     const Step& step = plan.steps[i];
     const AppliedRow* row = applied(snapshot, step.id);
-    const bool in_effect = (row != nullptr) == (step.direction == Direction::kUp);
-    if (!in_effect) {
+    if (!is_done(snapshot, step)) {
       // The mark of any round counts: a round that the store has lost may have been interrupted.
       if (const BegunStep* mark = unfinished(snapshot, step.id)) return BegunUnfinished{step.id, mark->round};
       // A mark with a message has ended, by an error or an operator's decision. This round resumes only after a stop: a

@@ -19,7 +19,8 @@ GuardedTarget::GuardedTarget(std::unique_ptr<Driver> driver, Replicas replicas, 
     : options_(std::move(options)),
       db_(std::move(driver)),
       replicas_(std::move(replicas)),
-      ledger_(*db_, options_.application) {}
+      ledger_(*db_, options_.application),
+      backfills_(*db_, options_.application) {}
 
 Result<Identity> GuardedTarget::identity() {
   auto fence = reading<std::optional<Ledger::Fence>>("read the fence", [&]() -> Sql<std::optional<Ledger::Fence>> {
@@ -200,6 +201,16 @@ Sql<Snapshot> GuardedTarget::read_history(const RoundId& round) {
   snap.begun = std::move(read->begun);
   snap.outcome = std::move(read->outcome);
   snap.other_schema = std::move(read->other_schema);
+  if (std::ranges::any_of(snap.begun, is_of_keyed_backfill)) {
+    auto records = backfills_.all();
+    if (!records) return std::unexpected(records.error());
+    for (BackfillRecord& record : *records) {
+      if (record.complete || record.key.empty()) continue;
+      if (record.background) snap.recent.insert(snap.recent.begin(), record.step);
+      snap.backfills.push_back(std::move(record));
+    }
+    if (snap.recent.size() > kRecentMax) snap.recent.resize(kRecentMax);
+  }
   kept_->table = fence.kept_table;
   if (!fence.kept_table.empty()) {
     for (const AppliedRow& row : snap.applied) kept_->applied.push_back(row.step.id);

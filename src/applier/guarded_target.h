@@ -18,6 +18,7 @@
 #include "applier/target.h"
 #include "db/driver.h"
 #include "db/pacing.h"
+#include "history/backfill_table.h"
 #include "history/ledger.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/sql/generated/validation.h"
@@ -77,6 +78,10 @@ class GuardedTarget final : public Target {
   Result<BegunStep> repair(const StepId& step, std::string_view who, std::string_view reason) override;
   Result<std::vector<std::pair<std::string, std::string>>> exec_environment(const RunInfo& run,
                                                                             std::string_view pgoptions) override;
+  Result<std::vector<BackfillRecord>> backfills() override;
+  Result<void> control_backfill(const StepId& id, const BackfillDecision& decision) override;
+  Result<BackfillEnd> work_on_backfill(const BackfillWork& work, const OnProgress& progress,
+                                       std::stop_token stop) override;
   Result<SessionsLeft> sessions_of(const RunInfo& run) override;
   Result<SessionsLeft> end_sessions_of(const RunInfo& run, Duration wait_max) override;
   Result<DdlGuard> ddl_guard() override;
@@ -142,8 +147,10 @@ class GuardedTarget final : public Target {
   };
   // The result that ends the step early; nullopt: continue.
   using Ended = std::optional<ApplyResult>;
-  // What proves that no other applier has taken over. Under the step lock, a lost session cannot be replaced.
-  enum class Guard : std::uint8_t { kClaim, kClaimAndStepLock, kStepLock };
+  // What proves that no other applier has taken over. Under the step lock, a lost session cannot be replaced. A
+  // background worker has no claim; its transactions check the backfill's row.
+  enum class Guard : std::uint8_t { kClaim, kClaimAndStepLock, kStepLock, kBackfillRow };
+  static bool checks_claim(Guard guard) { return guard == Guard::kClaim || guard == Guard::kClaimAndStepLock; }
   // The lock waits of a transaction, or of a statement outside one, over all its attempts.
   struct Waiting {
     Waiting(const TargetOptions& options, LockRequest locks);
@@ -197,7 +204,9 @@ class GuardedTarget final : public Target {
   [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
   // Resets the session and writes the step's history. Deferred. REQUIRES: kept_.
   Sql<void> write_done(const RunInfo& run, const Step& step, bool last, Duration took, const RunOptions& waits = {});
-  // The same in a transaction of its own, for a step whose work is committed.
+  // Its part that writes the history rows, Syzygy's and another tool's.
+  Sql<void> write_applied(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits);
+  // write_done() in a transaction of its own, for a step whose work is committed.
   ApplyResult record_applied(const Context& context, Guard guard, Left left, Duration took);
 
   // ---- new_table.cpp
@@ -266,7 +275,17 @@ class GuardedTarget final : public Target {
   ApplyResult record_failed(const Context& context, Guard guard, const Refused& refused, std::size_t finished);
 
   // ---- steps/backfill.cpp
-  ApplyResult apply_backfill(const Context& context, std::size_t index, const Backfill& backfill);
+  class BackfillStep;
+  ApplyResult apply_keyed_backfill(const Context& context);
+  ApplyResult apply_paged_backfill(const Context& context, std::size_t index, const Backfill& backfill);
+
+  // ---- backfill/loop.h
+  class BackfillLoop;
+
+  // ---- backfill/worker.cpp
+  // nullopt: it is not available to this worker.
+  Sql<std::optional<BackfillRecord>> claim_backfill(const BackfillWork& work, const BackfillRecord& seen);
+  ApplyResult complete_backfill(const Context& context, const BackfillRecord& record, Duration took);
 
   // ---- steps/validation.cpp
   Sql<void> submit_settings(const PlannedStep& step, std::size_t end, const RunOptions& waits);
@@ -289,7 +308,6 @@ class GuardedTarget final : public Target {
     // Of the last attempt:
     bool requires_pending = false;
     std::optional<Query> proof;  // that its commit has survived
-    Duration commit_took{0};     // including the deferred statements
   };
   // What a step needs to write another tool's history table. Each step checks on the server that it is current.
   struct Kept {
@@ -303,6 +321,7 @@ class GuardedTarget final : public Target {
   std::unique_ptr<Driver> db_;
   Replicas replicas_;
   Ledger ledger_;
+  BackfillTable backfills_;
   Identity here_;  // without what the fence row says
   StepState step_;
   std::optional<Kept> kept_;  // as of the last snapshot and the steps since

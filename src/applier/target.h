@@ -51,6 +51,7 @@ struct Progress {
     kWorking,       // a statement's progress and blockers; too frequent for a log
     kGaveWay,       // a statement yielded to the sessions that it blocked; it is rolled back and retried
     kWarning,       // a protection is unavailable, or a statement may not do what it says; not for the daemon
+    kBackfill,      // the state of `backfill`; `text` is empty unless it belongs in a log
   };
   Kind kind = Kind::kStatement;
   std::string text;  // one line, for display
@@ -58,8 +59,9 @@ struct Progress {
   int total = 0;
   int attempt = 0;
   std::optional<Blocker> blocker;
-  Duration retry_in{0};  // until the next attempt; 0: none is scheduled
-  Duration waited{0};    // for locks, over all attempts at this step
+  Duration retry_in{0};                      // until the next attempt; 0: none is scheduled
+  Duration waited{0};                        // for locks, over all attempts at this step
+  const BackfillRecord* backfill = nullptr;  // of kBackfill; valid during the call
 };
 
 using OnProgress = std::function<void(const Progress&)>;  // called on the calling thread, notices included
@@ -184,6 +186,29 @@ struct Adoption {
   bool kept = false;             // the other tool's table is kept in sync from now on
 };
 
+// One turn of a worker at a queued backfill.
+struct BackfillWork {
+  StepId id;
+  IncarnationId incarnation;
+  std::string who;
+  Duration time_max = Duration::max();    // checked between batches
+  std::vector<KnownStep> directory = {};  // needed only while another tool's table is kept
+};
+
+enum class BackfillEnd : std::uint8_t {
+  kComplete,
+  kUnavailable,  // it is paused, another worker has it, or the server has lost its last batches; try again later
+  kCancelled,    // by an operator
+  kStopped,      // by time_max or the stop token
+};
+
+struct BackfillDecision {
+  BackfillControl control = BackfillControl::kRun;
+  bool accept_edit = false;  // see IncompleteBackfill::edit_accepted
+  std::string who;
+  std::string reason;
+};
+
 // The part of a Target that the applier's loop uses (applier.h).
 class StepTarget {
  public:
@@ -274,6 +299,17 @@ class Target : public StepTarget {
   // Records a pending up step as applied without running it, audited. Waits for a running step's transaction.
   // REQUIRES: prepare(). Errors: STEP_APPLIED, STEP_RUNS.
   virtual Result<void> mark_applied(const RunInfo& run, const Step& step, std::string_view reason) = 0;
+
+  // The incomplete backfills and those that are in the history, in the order of their ids. Works like snapshot().
+  virtual Result<std::vector<BackfillRecord>> backfills() = 0;
+  // Pauses, resumes or cancels one, audited. When it returns, no batch that started earlier can commit. Error:
+  // BACKFILL_UNKNOWN.
+  virtual Result<void> control_backfill(const StepId& id, const BackfillDecision& decision) = 0;
+  // Works on a queued backfill under the fence of its own row, without a claim, and writes its history row when it is
+  // complete. Can be repeated after any result. Errors: BACKFILL_FAILED, BACKFILL_NEEDS_DIRECTORY, TARGET_NAME_DIFFERS;
+  // after a lost connection, batches may have been committed.
+  virtual Result<BackfillEnd> work_on_backfill(const BackfillWork& work, const OnProgress& progress,
+                                               std::stop_token stop) = 0;
 
   // Environment for a wrapped tool: the names of round and token, and the session settings (not through a pooler, which
   // would refuse them). `pgoptions` is the value that the environment has now.

@@ -31,16 +31,14 @@ Sql<void> GuardedTarget::one_attempt(const Context& context, const Transaction& 
   step_.proof.reset();
   if (DdlGuarding* guarding = db_->ddl_guarding()) guarding->present(context.run.grant());
   auto done = db_->begin_write(transaction.prelude);
-  if (done && transaction.guard != Guard::kStepLock) done = ledger_.require_claim(context.run);
+  if (done && checks_claim(transaction.guard)) done = ledger_.require_claim(context.run);
   if (done && step_.same_server) done = db_->require(*step_.same_server);
   if (done && step_.reached) done = db_->require(*step_.reached);
   if (done) done = body(waits);
   if (!done) return done;
   if (context.stop.stop_requested()) return std::unexpected(SqlError{SqlError::Kind::kCancelled, "stopped", "", 0});
   SYZYGY_KILL_POINT(transaction.points.before);
-  const auto began = Steady::now();
   done = db_->commit_unflushed(waits);
-  step_.commit_took = since(began);
   if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kCommit};
   if (done && transaction.flushes) {
     done =
@@ -57,7 +55,7 @@ Sql<ApplyResult> GuardedTarget::explain_unmet(const Context& context, Guard guar
   if (!seen) return std::unexpected(seen.error());
   if (!seen->prepared) return Changed{"the fence row is missing, because Syzygy's tables were removed"};
   const ClaimRow& claim = seen->claim;
-  if (guard != Guard::kStepLock && (claim.token != context.run.token || claim.incarnation != context.run.incarnation)) {
+  if (checks_claim(guard) && (claim.token != context.run.token || claim.incarnation != context.run.incarnation)) {
     return FencedOut{claim.token, false};
   }
   if (step_.requires_pending) {

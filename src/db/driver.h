@@ -89,8 +89,11 @@ class StepLocking {
   virtual Sql<std::optional<Blocker>> writer() = 0;
 };
 
+class Backfilling;  // backfilling.h
+
 class Driver : public Connection, public SqlSyntax, public Catalog, public StepLocking {
  public:
+  virtual Backfilling& backfilling() = 0;
   virtual TableLocking* table_locking() { return nullptr; }
   virtual Recovery* recovery() { return nullptr; }
   virtual Sessions* sessions() { return nullptr; }

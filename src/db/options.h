@@ -1,6 +1,7 @@
 // options.h - how a target database is reached, and how long each kind of wait may last.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <stop_token>
@@ -19,6 +20,15 @@ struct NewTable {
   std::string name;     // unqualified
   std::string spelled;  // in SQL
   std::vector<std::string> create;
+};
+
+// How fast a backfill may work. A limit of 0 is off.
+struct BackfillOptions {
+  Duration batch_time{8};            // the aim for how long a batch keeps its rows locked
+  std::uint64_t batch_rows = 5'000;  // at most; limits the first slow batch after many fast ones
+  Duration max_lag{0};               // of the slowest standby
+  std::uint64_t max_wal_rate = 0;    // of the whole server, in bytes per second
+  std::string pause_when = {};       // a query
 };
 
 struct TargetOptions {
@@ -56,6 +66,7 @@ struct TargetOptions {
   std::vector<std::string> replicas = {};
   // A shell command that prints PostgreSQL's password. It is run for each new connection, and overrides the URL's.
   std::string password_command = {};
+  BackfillOptions backfill = {};
   CommandFlags command_flags = {};  // for the commands that messages suggest
   std::optional<NewTable> new_table = std::nullopt;
 };

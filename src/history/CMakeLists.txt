@@ -1,4 +1,5 @@
 syzygy_library(syzygy_history
+  backfill_record.cpp backfill_table.cpp
   foreign.cpp ledger.cpp records.cpp
   foreign/atlas.cpp foreign/by_row.cpp foreign/dbmate.cpp foreign/flyway.cpp foreign/golang_migrate.cpp foreign/goose.cpp foreign/prisma.cpp foreign/refinery.cpp
   new_table.cpp foreign/drizzle.cpp foreign/supabase.cpp

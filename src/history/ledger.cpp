@@ -121,6 +121,11 @@ std::vector<BegunStep> begun_from(const Rows& rows) {
   return begun;
 }
 
+// BegunStep::reached of a -- syzygy:backfill begins with this.
+constexpr std::string_view kKeyedBackfill = "backfill";
+
+std::string queued_text(const Step& step) { return std::string(kKeyedBackfill) + " queued " + step.content; }
+
 std::string reached_text(const RunInfo& run, std::string_view reached) {
   return run.incarnation.value + "\n" + std::string(reached);
 }
@@ -142,6 +147,8 @@ std::string step_key(const StepId& id) {
 }
 
 bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.value.contains('@'); }
+
+bool is_of_keyed_backfill(const BegunStep& mark) { return mark.reached.starts_with(kKeyedBackfill); }
 
 bool is_copied(const std::string& id, const Identity& here) {
   const auto at = id.find('@');
@@ -258,18 +265,26 @@ Sql<void> Ledger::write_schema(std::string_view who) {
                {application_, std::string(who)});
 }
 
+Sql<void> Ledger::lock_row() {
+  return write("select 1 from " + t("fence") + " where application = $1" + db_.row_lock(false), {application_});
+}
+
 Sql<void> Ledger::require_claim(const RunInfo& run) {
   const std::string row = "select 1 from " + t("fence") + " where application = $1";
   // Two statements, so that the conditions that follow see what the previous holder of the row has committed.
-  if (auto locked = write(row + db_.row_lock(false), {application_}); !locked) return locked;
+  if (auto locked = lock_row(); !locked) return locked;
   return db_.require({"exists (" + row + " and token = $2 and incarnation = $3)",
                       {application_, text_of(run.token), run.incarnation.value}});
 }
 
 Query Ledger::is_done(const Step& step) const {
-  return {
-      std::string(step.direction == Direction::kUp ? "" : "not ") + "exists (" + ledger_sql(db_, "is applied") + ")",
-      {application_, step_key(step.id)}};
+  const bool up = step.direction == Direction::kUp;
+  const std::string recorded = "(exists (" + ledger_sql(db_, "is applied") + ") or exists (select 1 from " +
+                               t("begun") + " where application = $1 and key = $2 and incarnation " +
+                               (up ? "=" : "like") + " $3))";
+  return {up ? recorded : "not " + recorded,
+          {application_, step_key(step.id),
+           reached_text(RunInfo{}, up ? queued_text(step) : std::string(kKeyedBackfill) + "%")}};
 }
 
 Query Ledger::is_pending(const Step& step) const {
@@ -433,6 +448,16 @@ Sql<std::vector<AuditEntry>> Ledger::audit() {
   return entries;
 }
 
+Sql<std::optional<Token>> Ledger::open_claim() {
+  const auto rows = db_.query("select token from " + t("fence") +
+                                  " f where application = $1 and round <> '' and not exists (select 1 from " +
+                                  t("outcome") + " o where o.application = f.application and o.round = f.round)",
+                              {application_});
+  if (!rows) return std::unexpected(rows.error());
+  if (rows->empty()) return std::nullopt;
+  return token_of(rows->front()[0]);
+}
+
 Sql<void> Ledger::write_claim(const ClaimRow& claim, const ClaimRow& previous) {
   return write(ledger_sql(db_, "claim"),
                {application_, text_of(claim.token), claim.incarnation.value, claim.round.value, text_of(claim.fenced),
@@ -467,8 +492,22 @@ Sql<void> Ledger::write_begun_ended(const StepId& id, std::string_view words) {
   return write(ledger_sql(db_, "begun ended"), {application_, step_key(id), std::string(words)});
 }
 
-Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached) {
-  return write(ledger_sql(db_, "begun reached"), {application_, step_key(id), reached_text(run, reached)});
+Sql<void> Ledger::write_backfill_begun(const RunInfo& run, const Step& step) {
+  RunInfo without_round;
+  without_round.token = run.token;
+  auto done = write_begun(without_round, step);
+  if (done) done = write_begun_ended(step.id, "the backfill is incomplete, and resumes where it stopped");
+  return done && run.first_deployment ? mark_first_deployment(run) : done;
+}
+
+Sql<void> Ledger::write_keyed_backfill(const Step& step, bool queued) {
+  return write_reached(RunInfo{}, step.id, queued ? queued_text(step) : std::string(kKeyedBackfill));
+}
+
+Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
+                                std::string_view only_if) {
+  return write(ledger_sql(db_, "begun reached") + (only_if.empty() ? "" : " and ") + std::string(only_if),
+               {application_, step_key(id), reached_text(run, reached)});
 }
 
 Sql<void> Ledger::write_reverted(const std::string& key, std::string_view which) {

@@ -23,6 +23,9 @@ std::string step_key(const StepId& id);
 
 bool is_repeatable(const StepId& id);
 
+// Whether the mark is that of a -- syzygy:backfill, whose state is in backfill_table.h.
+bool is_of_keyed_backfill(const BegunStep& mark);
+
 // True if `id` was generated in another database, so that `here` is a clone or a restored dump. False if that cannot be
 // determined.
 bool is_copied(const std::string& id, const Identity& here);
@@ -62,6 +65,8 @@ class Ledger {
   Sql<std::vector<AuditEntry>> audit();
   // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
   Sql<std::vector<std::string>> tables_of_others();
+  // The token of the last claim, unless its round has succeeded. Such a round is being applied, or has failed.
+  Sql<std::optional<Token>> open_claim();
 
   struct Contents {
     bool has_tables = false;
@@ -80,7 +85,9 @@ class Ledger {
   // ---- conditions for Connection::require()
   // Locks the fence row, and requires that it holds this claim. Deferred.
   Sql<void> require_claim(const RunInfo& run);
-  // The history shows the result of the step: an up is applied, a down is not.
+  // Locks the fence row, whoever has claimed it. Deferred.
+  Sql<void> lock_row();
+  // As is_done() in records.h.
   [[nodiscard]] Query is_done(const Step& step) const;
   // The step is not done, and no run has left it with an unknown outcome.
   [[nodiscard]] Query is_pending(const Step& step) const;
@@ -97,8 +104,13 @@ class Ledger {
   Sql<void> write_begun(const RunInfo& run, const Step& step);
   Sql<void> forget_begun(const StepId& id);
   Sql<void> write_begun_ended(const StepId& id, std::string_view words);
-  // See BegunStep::reached. After a standalone statement it may be written outside a transaction.
-  Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached);
+  // The mark of a backfill. It names no round and has ended, because the next run resumes without an operator.
+  Sql<void> write_backfill_begun(const RunInfo& run, const Step& step);
+  // Then, for -- syzygy:backfill. A `queued` step counts as done.
+  Sql<void> write_keyed_backfill(const Step& step, bool queued);
+  // See BegunStep::reached. After a standalone statement it may be written outside a transaction. `only_if` is SQL.
+  Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
+                          std::string_view only_if = {});
   // Inserts the step's row. A down also marks its up as reverted, and a repeatable step its previous version. REQUIRES:
   // forget_begun().
   Sql<void> write_history(const RunInfo& run, const Step& step, Duration took);

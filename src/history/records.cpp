@@ -17,14 +17,28 @@ std::vector<KnownStep> known_steps(const std::vector<Migration>& directory) {
 
 bool is_done(const Snapshot& snapshot, const Step& step) {
   const auto same = [&](const AppliedRow& row) { return same_id(row.step.id, step.id); };
-  return std::ranges::any_of(snapshot.applied, same) == (step.direction == Direction::kUp);
+  const bool up = step.direction == Direction::kUp;
+  if (std::ranges::any_of(snapshot.applied, same)) return up;
+  const auto backfill = std::ranges::find_if(snapshot.backfills,
+                                             [&](const BackfillRecord& one) { return same_id(one.step.id, step.id); });
+  if (backfill == snapshot.backfills.end()) return !up;
+  return up && backfill->background && backfill->step.content == step.content;
 }
 
 std::vector<AppliedStep> applied_steps(const Snapshot& snapshot) {
   std::vector<AppliedStep> steps;
   steps.reserve(snapshot.applied.size());
   for (const AppliedRow& row : snapshot.applied) steps.push_back(row.step);
+  for (const BackfillRecord& backfill : snapshot.backfills) {
+    if (backfill.background) steps.push_back({backfill.step.id, backfill.step.content, backfill.step.stage});
+  }
   return steps;
+}
+
+std::vector<IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot) {
+  std::vector<IncompleteBackfill> backfills;
+  for (const BackfillRecord& record : snapshot.backfills) backfills.push_back(record.for_planner());
+  return backfills;
 }
 
 }  // namespace syzygy::migration

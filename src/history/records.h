@@ -13,6 +13,7 @@
 #include "base/plan.h"
 #include "base/time.h"
 #include "db/types.h"
+#include "history/backfill_record.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
 
@@ -150,12 +151,15 @@ struct Snapshot {
   std::optional<FirstDeployment> first_deployment;  // nullopt: this application has used the database
   std::vector<ForeignHistory> foreign;
   std::optional<OtherSchema> other_schema = std::nullopt;
+  std::vector<BackfillRecord> backfills = {};  // the incomplete ones of -- syzygy:backfill; none is in `applied`
 };
 
-// The history shows the result of the step: an up is applied, a down is not.
+// The target shows the result of the step: an up is applied or queued as a background backfill, a down is neither.
 bool is_done(const Snapshot& snapshot, const Step& step);
 
-std::vector<AppliedStep> applied_steps(const Snapshot& snapshot);  // as make_plan() wants them
+// As make_plan() wants them. The first includes the queued backfills.
+std::vector<AppliedStep> applied_steps(const Snapshot& snapshot);
+std::vector<IncompleteBackfill> incomplete_backfills(const Snapshot& snapshot);
 
 // One line of the log that `syzygy history` shows: ups and downs, in order.
 struct HistoryEntry {

@@ -149,7 +149,8 @@ Sql<std::vector<std::string>> missing_grants(Driver& db, const std::string& sche
       "pg_catalog.has_table_privilege(c.oid, 'update') and pg_catalog.has_table_privilege(c.oid, 'delete')))), true) "
       "from (select 1) one left join pg_catalog.pg_namespace n on n.nspname = $1 "
       "left join pg_catalog.pg_class c on c.relnamespace = n.oid and c.relkind = 'r' "
-      "and c.relname in ('meta', 'fence', 'outcome', 'history', 'begun', 'audit') group by n.oid, n.nspname",
+      "and c.relname in ('meta', 'fence', 'outcome', 'history', 'begun', 'audit', 'backfill') group by n.oid, "
+      "n.nspname",
       {schema});
   if (!rows) return std::unexpected(rows.error());
   std::vector<std::string> grants;

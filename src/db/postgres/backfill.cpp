@@ -63,10 +63,4 @@ std::string fill_remaining(const Backfill& backfill, int limit) {
       backfill.table, backfill.set, backfill.where, limit);
 }
 
-Sql<std::uint64_t> rows_filled(Connection& db) {
-  const auto rows = db.query("select pg_catalog.current_setting('syzygy.filled')");
-  if (!rows) return std::unexpected(rows.error());
-  return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
-}
-
 }  // namespace syzygy::migration

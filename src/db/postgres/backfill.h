@@ -30,7 +30,7 @@ std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_
 
 // Fills up to `limit` of the remaining rows. It reads the whole table, and locks only what it finds.
 std::string fill_remaining(const Backfill& backfill, int limit);
-// How many rows that statement has filled. REQUIRES: its transaction.
-Sql<std::uint64_t> rows_filled(Connection& db);
+// The condition that this statement has found no row. REQUIRES: its transaction.
+inline constexpr const char* kNoneFilled = "pg_catalog.current_setting('syzygy.filled') = '0'";
 
 }  // namespace syzygy::migration

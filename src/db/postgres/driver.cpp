@@ -9,6 +9,7 @@
 
 #include "base/sha256.h"
 #include "db/postgres/advice.h"
+#include "db/postgres/backfilling.h"
 #include "db/postgres/ddl_guard.h"
 #include "db/postgres/doctor.h"
 #include "db/postgres/locks.h"
@@ -53,6 +54,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     prepare_key_ = std::strtoull(prepare_hash.substr(0, 16).c_str(), nullptr, 16) >> 1;
   }
 
+  Backfilling& backfilling() override { return backfilling_; }
   TableLocking* table_locking() override { return &locks_; }
   Recovery* recovery() override { return &recovery_; }
   Sessions* sessions() override { return this; }
@@ -388,6 +390,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Found found_;
   std::uint64_t step_key_ = 0;
   std::uint64_t prepare_key_ = 0;
+  PostgresBackfilling backfilling_{*this, options_.lock_timeout};
   PostgresLocks locks_{*this};
   PostgresRecovery recovery_{*this};
   PostgresVisibility visibility_{*this, options_.schemas};

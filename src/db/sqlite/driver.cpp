@@ -22,6 +22,7 @@
 #include "base/name.h"
 #include "db/driver.h"
 #include "db/pacing.h"
+#include "db/sqlite/backfilling.h"
 
 namespace syzygy::migration {
 namespace {
@@ -90,6 +91,8 @@ class SqliteDriver final : public Driver {
       : address_(std::move(address)), path_(address_.path), options_(std::move(options)) {}
 
   [[nodiscard]] std::string describe() const override { return "SQLite " + printable(path_, 200); }
+
+  Backfilling& backfilling() override { return backfilling_; }
 
   Result<void> connect() override {
     if (connected_ && (db_ != nullptr || !std::filesystem::exists(path_))) return {};
@@ -559,6 +562,7 @@ class SqliteDriver final : public Driver {
   TargetOptions options_;
   Database db_;  // null while connected to a file that does not exist
   LockFile lock_;
+  SqliteBackfilling backfilling_{*this};
   bool connected_ = false;
   bool file_is_set_ = false;  // the persistent pragmas are applied
   Duration busy_max_{0};      // the wait for the write lock

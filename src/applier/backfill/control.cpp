@@ -1,0 +1,51 @@
+// control.cpp - lists backfills, and pauses, resumes and cancels them. Every batch checks the row that this changes, so
+// it needs neither the daemon nor the fence.
+#include <utility>
+
+#include "applier/guarded_target.h"
+#include "base/name.h"
+
+namespace syzygy::migration {
+
+Result<std::vector<BackfillRecord>> GuardedTarget::backfills() {
+  return reading<std::vector<BackfillRecord>>("read the backfills", [&]() -> Sql<std::vector<BackfillRecord>> {
+    const auto exists = backfills_.exists();
+    if (!exists) return std::unexpected(exists.error());
+    return *exists ? backfills_.all() : std::vector<BackfillRecord>{};
+  });
+}
+
+Result<void> GuardedTarget::control_backfill(const StepId& id, const BackfillDecision& decision) {
+  const auto found = reading<bool>("change backfill " + printable(id.value), [&]() -> Sql<bool> {
+    const auto exists = backfills_.exists();
+    if (!exists || !*exists) return exists;
+    auto seen = backfills_.incomplete(id);
+    if (!seen) return std::unexpected(seen.error());
+    if (!*seen) return false;
+    BackfillRecord& record = **seen;
+    record.control = decision.control;
+    record.edit_accepted = record.edit_accepted || decision.accept_edit;
+    record.changed_by = decision.who;
+    record.reason = decision.reason;
+    const std::string_view verb = decision.control == BackfillControl::kRun ? "resume" : to_string(decision.control);
+    auto done = db_->begin_write();
+    if (done) done = backfills_.write_control(record);
+    if (done) {
+      done = ledger_.write_audit({"backfill " + std::string(verb), record.step.id,
+                                  "at " + std::string(record.unit()) + " " + std::to_string(record.done) + " of " +
+                                      std::to_string(record.total) +
+                                      (decision.accept_edit ? "; an edited statement may continue there" : ""),
+                                  decision.who, decision.reason, Instant{}, record.token});
+    }
+    if (done) done = db_->commit();
+    if (!done) return std::unexpected(done.error());
+    return true;
+  });
+  if (!found) return std::unexpected(found.error());
+  if (*found) return {};
+  return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
+                 describe() + " has no incomplete backfill " + printable(id.value) +
+                     ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, options_.command_flags));
+}
+
+}  // namespace syzygy::migration

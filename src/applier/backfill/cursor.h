@@ -1,0 +1,38 @@
+// cursor.h - how a backfill walks its table: by key (key_cursor.h) or by page (page_cursor.h). The loop is in loop.h.
+//
+// A cursor moves only in advance(), so a batch that was rolled back can be asked for again with another size.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "applier/backfill/pace.h"
+#include "db/connection.h"
+
+namespace syzygy::migration {
+
+struct Batch {
+  std::string sql;
+  std::string position;    // of the cursor afterwards
+  std::uint64_t done = 0;  // rows or pages, afterwards
+  std::uint64_t total = 0;
+  bool waits_long = false;  // for a locked row, because a smaller batch would be no better
+};
+
+class BackfillCursor {
+ public:
+  virtual ~BackfillCursor() = default;
+
+  [[nodiscard]] virtual BatchLimits limits() const = 0;
+  // nullopt: the table is done. REQUIRES: no transaction.
+  virtual Sql<std::optional<Batch>> next(std::uint64_t size) = 0;
+  // The condition that the server has the same position. A crash or a failover can lose the last batches.
+  [[nodiscard]] virtual Query is_current() const = 0;
+  // Deferred. Runs the batch's statement as statement `index` of the step, in the caller's transaction.
+  virtual Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) = 0;
+  // The batch is committed.
+  virtual Sql<void> advance(const Batch& batch) = 0;
+};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,186 @@
+#include "applier/backfill/key_cursor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "applier/backfill/key_choice.h"
+#include "base/escaping.h"
+#include "db/quote.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr std::uint64_t kBatchRowsMin = 10;
+constexpr int kDefinitionDepthMax = 32;  // views and functions that use each other
+
+std::string from_clause(const BatchedStatement& statement) {
+  return (statement.only ? "only " : "") + statement.table_sql;
+}
+
+std::vector<std::string> key_columns(const std::vector<std::string>& key, const std::string& qualifier) {
+  std::vector<std::string> columns;
+  for (const std::string& column : key) columns.push_back(qualifier + "." + quoted_identifier(column));
+  return columns;
+}
+
+// The key of the row at `offset`, as literals. Empty if there is no such row.
+Sql<KeyValues> read_key(Backfilling& db, const BatchedStatement& statement, const BackfillRecord& record,
+                        const std::string& where, std::string_view order, std::uint64_t offset) {
+  const std::vector<std::string> columns = key_columns(record.key, "t");
+  std::vector<std::string> literals;
+  std::vector<std::string> ordering;
+  for (const std::string& column : columns) {
+    literals.push_back(db.literal_of(column));
+    ordering.push_back(column + std::string(order));
+  }
+  const auto rows =
+      db.read(record.settings,
+              {fmt::format("select {} from (select {} from {} t{} order by {} limit 1 offset {}) t", join_key(literals),
+                           join_key(columns), from_clause(statement), where, join_key(ordering), offset)});
+  if (!rows) return std::unexpected(rows.error());
+  return rows->empty() ? KeyValues{} : rows->front();
+}
+
+// Follows the views and functions that the statement uses. Returns why one of them rules out batches, or "".
+Sql<std::string> check_definitions(Backfilling& db, const std::string& settings, const BatchedStatement& statement) {
+  std::vector<ObjectName> relations = statement.references.read;
+  std::vector<std::string> functions(statement.references.functions.begin(), statement.references.functions.end());
+  std::set<std::string> seen;
+  for (int depth = 0; !relations.empty() || !functions.empty(); ++depth) {
+    if (depth == kDefinitionDepthMax)
+      return "its views and functions are nested too deeply to check. Remove the marker";
+    const auto definitions =
+        db.look_up(settings, statement, std::exchange(relations, {}), std::exchange(functions, {}));
+    if (!definitions) return std::unexpected(definitions.error());
+    for (const Definition& definition : *definitions) {
+      if (definition.is_target) {
+        return "it also uses " + definition.name + (depth > 0 ? " through a view or function" : "") +
+               ", so each batch would see the changes of the earlier ones. Copy what it reads to another table in an "
+               "earlier migration";
+      }
+      SqlReferences inner = references_of(db.dialect(), definition.code);
+      if (!inner.clock.empty()) return definition.name + " " + uses_clock_text(db.dialect(), inner.clock);
+      inner.read.insert(inner.read.end(), inner.changed.begin(), inner.changed.end());
+      for (const ObjectName& relation : inner.read) {
+        if (seen.insert(quoted_name(relation)).second) relations.push_back(relation);
+      }
+      for (const std::string& function : inner.functions) {
+        if (seen.insert(function + "()").second) functions.push_back(function);
+      }
+    }
+  }
+  return std::string();
+}
+
+class KeyCursor final : public BackfillCursor {
+ public:
+  KeyCursor(Driver& db, const BackfillTable& table, BatchedStatement statement, BackfillRecord record, bool confines,
+            std::uint64_t rows_max)
+      : db_(db),
+        table_(table),
+        statement_(std::move(statement)),
+        record_(std::move(record)),
+        confines_(confines),
+        rows_max_(rows_max) {}
+
+  [[nodiscard]] BatchLimits limits() const override { return {kBatchRowsMin, rows_max_}; }
+
+  Sql<std::optional<Batch>> next(std::uint64_t size) override {
+    if (record_.position == record_.last_key) return std::nullopt;
+    Backfilling& backfilling = db_.backfilling();
+    const KeyValues after = split_key(backfilling.dialect(), record_.position);
+    const KeyValues last = split_key(backfilling.dialect(), record_.last_key);
+    if (last.size() != record_.key.size() || (!after.empty() && after.size() != last.size())) {
+      return std::unexpected(SqlError{SqlError::Kind::kRefused, "the stored cursor does not match the key", "", 0});
+    }
+    const std::vector<std::string> columns = key_columns(record_.key, "t");
+    const std::string where = " where " + compare_key(columns, "<=", last) +
+                              (after.empty() ? "" : " and " + compare_key(columns, ">", after));
+    auto end = read_key(backfilling, statement_, record_, where, "", size - 1);
+    if (!end) return std::unexpected(end.error());
+
+    Batch batch;
+    const bool full = !end->empty();
+    const std::string range = key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);
+    batch.sql = confines_ ? backfilling.confined(statement_.within(range), range) : statement_.within(range);
+    batch.position = full ? join_key(*end) : record_.last_key;
+    // The rows of the last batch are not counted.
+    batch.done = full ? record_.done + size : std::clamp(record_.total, record_.done, record_.done + size);
+    batch.total = batch.position == record_.last_key ? batch.done : std::max(record_.total, batch.done);
+    batch.waits_long = size == 1;
+    return batch;
+  }
+
+  [[nodiscard]] Query is_current() const override { return table_.has_position(record_.step.id, record_.position); }
+
+  // The planner misjudges a range of a composite key, and of a table without statistics. A join is left to it where
+  // possible, because scanning the other table may be right.
+  Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) override {
+    const bool by_index = record_.key.size() > 1 || statement_.references.read.empty();
+    auto done = db_.backfilling().apply_settings(record_.settings, by_index);
+    return done ? db_.submit({batch.sql, index}, waits) : done;
+  }
+
+  Sql<void> advance(const Batch& batch) override {
+    record_.position = batch.position;
+    record_.done = batch.done;
+    return {};
+  }
+
+ private:
+  Driver& db_;
+  const BackfillTable& table_;
+  BatchedStatement statement_;
+  BackfillRecord record_;
+  bool confines_;
+  std::uint64_t rows_max_;
+};
+
+}  // namespace
+
+Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, const std::string& settings,
+                                                             const BatchedStatement& statement,
+                                                             const std::vector<std::string>& wanted) {
+  using Inspected = std::expected<KeyedTable, std::string>;
+  const auto facts = db.describe_table(settings, statement);
+  if (!facts) return std::unexpected(facts.error());
+  auto key = choose_key(db.dialect(), statement, *facts, wanted);
+  if (!key) return Inspected{std::unexpect, std::move(key.error())};
+  auto why = check_definitions(db, settings, statement);
+  if (!why) return std::unexpected(why.error());
+  if (!why->empty()) return Inspected{std::unexpect, std::move(*why)};
+  // A background backfill should not be the first to find a misspelled column or a missing privilege.
+  if (auto plan = db.read(settings, {"explain " + statement.within("1 = 1")}); !plan) {
+    return std::unexpected(plan.error());
+  }
+  KeyedTable table{std::move(*key)};
+  for (const TableFacts::Trigger& trigger : facts->triggers) {
+    table.confines = table.confines || trigger.changes_row;
+    if (trigger.on_every_row) table.triggers += (table.triggers.empty() ? "" : ", ") + trigger.name;
+  }
+  return Inspected{std::move(table)};
+}
+
+Sql<void> measure_backfill(Backfilling& db, const BatchedStatement& statement, BackfillRecord& record) {
+  const auto last = read_key(db, statement, record, "", " desc", 0);
+  if (!last) return std::unexpected(last.error());
+  const auto rows = db.estimate_rows(record.settings, from_clause(statement));
+  if (!rows) return std::unexpected(rows.error());
+  record.last_key = join_key(*last);
+  record.total = *rows;
+  return {};
+}
+
+std::string batched_text(const BatchedStatement& statement) {
+  return (statement.deletes ? "deleting from " : "filling ") + shown(statement.table_sql);
+}
+
+std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
+                                           BackfillRecord record, bool confines, std::uint64_t rows_max) {
+  return std::make_unique<KeyCursor>(db, table, std::move(statement), std::move(record), confines, rows_max);
+}
+
+}  // namespace syzygy::migration

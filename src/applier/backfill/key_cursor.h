@@ -1,0 +1,40 @@
+// key_cursor.h - walks a table along a unique key, for a user's statement (-- syzygy:backfill).
+//
+// The end of each batch is found from the index alone, without the statement's condition. The ranges therefore cover
+// every key up to the highest at the start exactly once, whatever the statement or the application does to the rows.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "applier/backfill/cursor.h"
+#include "db/backfilling.h"
+#include "history/backfill_table.h"
+
+namespace syzygy::migration {
+
+struct KeyedTable {
+  std::vector<std::string> key;
+  std::string triggers = {};  // the application's that fire for every row
+  bool confines = false;      // a trigger could move a row out of its batch
+};
+
+// Checks the statement against the database as it is now. The inner error says why it cannot run in batches, and what
+// to do. `wanted` is as in choose_key(). REQUIRES: no transaction.
+Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, const std::string& settings,
+                                                             const BatchedStatement& statement,
+                                                             const std::vector<std::string>& wanted);
+
+// Sets last_key and total. REQUIRES: no transaction; record.settings and record.key are set.
+Sql<void> measure_backfill(Backfilling& db, const BatchedStatement& statement, BackfillRecord& record);
+
+// "filling orders", for progress reports.
+std::string batched_text(const BatchedStatement& statement);
+
+// Starts at record.position. `db` and `table` must outlive it.
+std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
+                                           BackfillRecord record, bool confines, std::uint64_t rows_max);
+
+}  // namespace syzygy::migration

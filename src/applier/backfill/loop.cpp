@@ -1,0 +1,218 @@
+#include "applier/backfill/loop.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/escaping.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kRowWait{20};          // for a locked row, while the batch holds others
+constexpr Duration kHeartbeatEvery{500};  // unless batches are committed
+constexpr Duration kShowEvery{200};
+
+std::string waiting_reason(const BackfillRecord& record) {
+  if (record.control != BackfillControl::kPause) return record.throttle.detail;
+  return "paused by " + record.changed_by + (record.reason.empty() ? "" : " (" + record.reason + ")");
+}
+
+Micros micros_since(Steady::time_point start) { return std::chrono::duration_cast<Micros>(Steady::now() - start); }
+
+}  // namespace
+
+GuardedTarget::BackfillLoop::BackfillLoop(GuardedTarget& target, const Context& context, BackfillRecord& record,
+                                          BackfillCursor& cursor, Setup setup)
+    : target_(target),
+      db_(*target.db_),
+      context_(context),
+      record_(record),
+      cursor_(cursor),
+      setup_(std::move(setup)),
+      deadline_(setup_.time_max),
+      heard_(target.run_options(context, setup_.what, YieldPolicy::kNever)),
+      signals_(db_, target.ledger_, target.options_.backfill, in_background()),
+      size_(cursor.limits(), target.options_.backfill.batch_time),
+      tell_at_(target.options_.tell_after) {}
+
+GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::run() {
+  if (record_.done > 0) {
+    report(context_.progress, Progress::Kind::kNotice,
+           "resuming at " + std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " +
+               std::to_string(record_.total) + ": " + setup_.what);
+  }
+  Ending ending = loop();
+  const auto* end = std::get_if<BackfillEnd>(&ending);
+  if (end != nullptr && *end == BackfillEnd::kComplete) {
+    target_.step_.reached = cursor_.is_current();
+  } else {
+    release(ending);
+  }
+  return ending;
+}
+
+GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::loop() {
+  for (;;) {
+    if (context_.stop.stop_requested()) return ApplyResult{Cancelled{false}};
+    if (!waiting_) waiting_.emplace(target_.options_, LockRequest{});
+    const auto began = Steady::now();
+    Turn taken = turn();
+    if (!taken) db_.rollback();
+    if (!taken && taken.error().kind == SqlError::Kind::kUnmet) taken = explain_unmet();
+    if (taken) {
+      if (*taken) return std::move(**taken);
+      continue;
+    }
+    if (taken.error().kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
+    size_.conflicted();
+    Refused refused = refusal(std::move(taken.error()), setup_.index, "the history update");
+    if (!target_.retries(context_, refused, *waiting_, since(began))) {
+      if (refused.error.kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
+      return target_.result_of(refused, context_.step, Left::kResumes);
+    }
+  }
+}
+
+GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::turn() {
+  const bool paused = record_.control == BackfillControl::kPause;
+  if (record_.control == BackfillControl::kCancel) return Ending{BackfillEnd::kCancelled};
+  if (paused && in_background()) return Ending{BackfillEnd::kUnavailable};  // others may be queued
+  if (deadline_.over()) return Ending{BackfillEnd::kStopped};
+  waiting_->limit = target_.options_.lock_timeout;
+  const activity::Throttle before = record_.throttle.by;
+  if (!paused && (!signals_valid_ || signals_valid_->over())) {
+    auto throttle = signals_.read();
+    if (!throttle) return std::unexpected(throttle.error());
+    record_.throttle = std::move(*throttle);
+    signals_valid_.emplace(signals_.interval());
+    if (!record_.throttle.warning.empty()) target_.warn_once(context_.progress, shown(record_.throttle.warning));
+  }
+  if (before != record_.throttle.by || since(committed_) >= kHeartbeatEvery) {
+    if (auto alive = commit(nullptr); !alive) return std::unexpected(alive.error());
+  }
+  if (!paused && record_.throttle.by == activity::Throttle::kNone) return run_batch();
+  announce();
+  static_cast<void>(pause(std::min(signals_.interval(), kHeartbeatEvery), context_.stop));
+  // The estimate includes the time that the throttle takes, but not an operator's pause.
+  if (paused) measured_ = Steady::now();
+  return std::nullopt;
+}
+
+GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::run_batch() {
+  const auto batch = cursor_.next(size_.next());
+  if (!batch) return std::unexpected(batch.error());
+  if (!*batch) return Ending{BackfillEnd::kComplete};
+  if (!(*batch)->waits_long) waiting_->limit = kRowWait;
+  const auto began = Steady::now();
+  if (auto done = commit(&**batch); !done) return std::unexpected(done.error());
+  const Micros took = micros_since(began);
+  waiting_.reset();
+  size_.committed(took, db_.latency());
+  announce();
+
+  // Leaves time for other queries, the standbys and claimers. With a single writer, the application polls for the
+  // lock, and needs a gap that it will not miss.
+  const Duration worked = std::min(std::chrono::ceil<Duration>(took), target_.options_.backfill.batch_time);
+  static_cast<void>(pause(std::max(Duration{1}, db_.table_locking() == nullptr ? worked : worked / 8), context_.stop));
+  return std::nullopt;
+}
+
+Sql<void> GuardedTarget::BackfillLoop::commit(const Batch* batch) {
+  BackfillRecord after = record_;
+  RateMeter rate = rate_;
+  const auto now = Steady::now();
+  if (batch != nullptr) {
+    after.position = batch->position;
+    after.done = batch->done;
+    after.total = batch->total;
+    rate.add(after.done - std::min(record_.done, after.done), micros_since(measured_));
+    // The first batch alone would suggest that it takes no time.
+    if (measured_ != began_) after.rate = rate.per_second();
+  }
+  const Body body = [&](const RunOptions& waits) {
+    auto done = setup_.recorded ? target_.backfills_.require_worker(record_) : Sql<void>{};
+    if (done) done = db_.require(cursor_.is_current());
+    if (done && setup_.recorded) done = target_.backfills_.write_progress(after);
+    if (batch == nullptr) return done;
+    if (done && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(waiting_->limit);
+    return done ? cursor_.submit(*batch, setup_.index, waits) : done;
+  };
+  const Transaction transaction{.points = {"target_batch_before_commit", "target_batch_after_commit"},
+                                .left = Left::kResumes,
+                                .guard = setup_.guard,
+                                .what = setup_.what,
+                                .flushes = false};
+  const RunOptions waits = target_.run_options(context_, setup_.what, YieldPolicy::kNever);
+  if (auto done = target_.one_attempt(context_, transaction, waits, body); !done) return done;
+  committed_ = Steady::now();
+  if (batch == nullptr) return {};
+  record_ = std::move(after);
+  rate_ = rate;
+  measured_ = now;
+  return cursor_.advance(*batch);
+}
+
+// Most often an operator has paused, resumed or cancelled the backfill.
+GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::explain_unmet() {
+  if (setup_.recorded) {
+    const auto seen = target_.backfills_.incomplete(record_.step.id);
+    if (!seen) return std::unexpected(seen.error());
+    if (*seen && (*seen)->incarnation == record_.incarnation && (*seen)->revision > record_.revision) {
+      record_.revision = (*seen)->revision;
+      record_.control = (*seen)->control;
+      record_.changed_by = (*seen)->changed_by;
+      record_.reason = (*seen)->reason;
+      return std::nullopt;
+    }
+  }
+  if (in_background()) return Ending{BackfillEnd::kUnavailable};
+  auto result = target_.explain_unmet(context_, setup_.guard);
+  if (!result) return std::unexpected(result.error());
+  return Ending{std::move(*result)};
+}
+
+void GuardedTarget::BackfillLoop::announce() {
+  std::string line;
+  const std::string reason = waiting_reason(record_);
+  // The same signal gives other numbers each time, and one near its limit comes and goes.
+  const std::string kind =
+      record_.control == BackfillControl::kPause ? reason : std::string(throttle_name(record_.throttle.by));
+  if (!reason.empty() && (kind != reason_told_ || reason_fresh_->over())) {
+    reason_told_ = kind;
+    reason_fresh_.emplace(kTellEveryMost);
+    line = "waiting: " + shown(reason);
+  }
+  if (!line.empty() || !shown_ || shown_->over()) {
+    shown_.emplace(kShowEvery);
+    tell(context_.progress,
+         {.kind = Progress::Kind::kBackfill, .text = std::move(line), .blocker = std::nullopt, .backfill = &record_});
+  }
+  if (!reason.empty()) return;
+  StatementStatus seen;
+  seen.done = record_.percent() / 100;
+  seen.phase =
+      std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " + std::to_string(record_.total);
+  heard_.on_seen(seen);
+  const Duration worked = since(began_);
+  if (worked < tell_at_) return;
+  tell_at_ = worked + std::min(worked, kTellEveryMost);
+  heard_.on_waiting(worked, true);
+}
+
+// Best effort: otherwise the row is free after one lease.
+void GuardedTarget::BackfillLoop::release(const Ending& ending) {
+  const auto* result = std::get_if<ApplyResult>(&ending);
+  if (const auto* failed = result != nullptr ? std::get_if<StepFailed>(result) : nullptr) record_.error = failed->words;
+  if (setup_.recorded && db_.connected()) {
+    auto done = db_.begin_write();
+    if (done) done = target_.backfills_.write_released(record_);
+    if (done) done = db_.commit_unflushed({});
+    if (!done) db_.rollback();
+  }
+  if (result != nullptr && std::holds_alternative<Cancelled>(*result)) db_.disconnect();
+  record_.incarnation = {};
+  tell(context_.progress,
+       {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record_});
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,75 @@
+// loop.h - runs a backfill batch by batch. It is the only such loop: for both cursors, in a round and in the
+// background.
+//
+// A batch is one transaction, which the server receives whole: the fence check, the check of the cursor, the new
+// cursor, the statement and the COMMIT. So the cursor is committed exactly if the rows are, a batch that arrives late
+// or twice fails its checks, and a client that freezes holds no lock. Batches are not flushed; if a crash or failover
+// loses some, it loses their cursor too.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "applier/backfill/cursor.h"
+#include "applier/backfill/throttle.h"
+#include "applier/guarded_target.h"
+
+namespace syzygy::migration {
+
+class GuardedTarget::BackfillLoop {
+ public:
+  struct Setup {
+    Guard guard = Guard::kClaim;  // or kBackfillRow, for a background worker
+    std::size_t index = 0;        // of the step's statement
+    std::string what = {};        // "filling orders"
+    bool recorded = true;         // false: the backfill has no row, so it has no status and cannot be paused
+    Duration time_max = Duration::max();
+  };
+  // An ApplyResult is never Applied. In a round, BackfillEnd is kComplete or kCancelled.
+  using Ending = std::variant<BackfillEnd, ApplyResult>;
+
+  // The references must outlive it. REQUIRES: this process holds the row of `record`, if there is one.
+  BackfillLoop(GuardedTarget& target, const Context& context, BackfillRecord& record, BackfillCursor& cursor,
+               Setup setup);
+
+  // kComplete: only the history row remains to be written, and step_.reached is set for that. After any other ending
+  // the row has been released, if that was possible.
+  Ending run();
+
+ private:
+  using Turn = Sql<std::optional<Ending>>;  // nullopt: continue
+
+  Ending loop();
+  Turn turn();
+  Turn run_batch();
+  Turn explain_unmet();
+  // Without a batch, it only writes the heartbeat.
+  Sql<void> commit(const Batch* batch);
+  void announce();
+  void release(const Ending& ending);
+  [[nodiscard]] bool in_background() const { return setup_.guard == Guard::kBackfillRow; }
+
+  GuardedTarget& target_;
+  Driver& db_;
+  const Context& context_;
+  BackfillRecord& record_;
+  BackfillCursor& cursor_;
+  const Setup setup_;
+  const Deadline deadline_;
+  const RunOptions heard_;
+  LoadSignals signals_;
+  BatchSize size_;
+  RateMeter rate_;
+  std::optional<Waiting> waiting_;  // of the current batch
+  const Steady::time_point began_ = Steady::now();
+  Steady::time_point measured_ = began_;  // the end of what rate_ covers
+  Steady::time_point committed_ = began_;
+  std::optional<Deadline> signals_valid_;
+  std::optional<Deadline> shown_;  // until then, unchanged progress is not reported again
+  Duration tell_at_;               // of the next line about progress
+  std::string reason_told_;        // for waiting
+  std::optional<Deadline> reason_fresh_;
+};
+
+}  // namespace syzygy::migration

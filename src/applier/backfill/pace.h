@@ -1,0 +1,74 @@
+// pace.h - how large a backfill's batches are, how fast it goes, and when it has written too much. Pure.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace syzygy::migration {
+
+using Micros = std::chrono::microseconds;
+
+// In rows or pages.
+struct BatchLimits {
+  std::uint64_t min = 1;  // for a batch that is merely slow; smaller ones are mostly overhead
+  std::uint64_t max = 1;
+};
+
+// Adapts the size of a batch to the time for which it may keep rows locked.
+class BatchSize {
+ public:
+  static constexpr std::uint64_t kFirst = 16;
+
+  BatchSize(BatchLimits limits, Duration aim);
+
+  [[nodiscard]] std::uint64_t next() const { return size_; }
+  // `took` includes one round trip, which is no shorter for a smaller batch.
+  void committed(Micros took, Duration round_trip);
+  // It met a locked row. A smaller batch blocks fewer others while it waits.
+  void conflicted();
+
+ private:
+  BatchLimits limits_;
+  Micros aim_;
+  std::uint64_t size_;
+};
+
+// An average that follows about the last kWindow, including the time spent waiting.
+class RateMeter {
+ public:
+  static constexpr Duration kWindow{30'000};
+
+  void add(std::uint64_t amount, Micros took);
+  [[nodiscard]] std::uint64_t per_second() const;
+
+ private:
+  double amount_ = 0;
+  double seconds_ = 0;
+};
+
+// A leaky bucket, so that a burst is followed by the pause that brings the average down to the limit.
+class WalBudget {
+ public:
+  static constexpr Duration kDebtMax{60'000};  // the longest pause once the rate is below the limit again
+
+  explicit WalBudget(std::uint64_t bytes_per_second) : limit_(static_cast<double>(bytes_per_second)) {}
+
+  void add(std::uint64_t bytes, Micros took);
+  [[nodiscard]] bool exceeded() const { return debt_ > 0; }
+  // In bytes per second, since the limit was exceeded.
+  [[nodiscard]] double rate() const { return seconds_ > 0 ? bytes_ / seconds_ : 0; }
+
+ private:
+  double limit_;
+  double debt_ = 0;
+  double bytes_ = 0;
+  double seconds_ = 0;
+};
+
+// Whether the first value that --pause-when returned means "pause". NULL is empty.
+bool asks_to_pause(std::string_view value);
+
+}  // namespace syzygy::migration

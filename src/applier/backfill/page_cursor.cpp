@@ -1,0 +1,91 @@
+#include "applier/backfill/page_cursor.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "base/sha256.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr std::string_view kPage = "page ";
+constexpr std::string_view kAllFilled = "filled";
+constexpr std::uint64_t kPagesMin = 16;
+constexpr int kRowsMoved = 1'000;
+constexpr int kSearchesMax = 100;
+
+}  // namespace
+
+std::string PageCursor::position_of(std::uint64_t page) const {
+  const std::string what = backfill_.table + '\0' + backfill_.set + '\0' + backfill_.where + '\0' + layout_.files;
+  return std::string(kPage) + std::to_string(page) + " " + sha256_hex(what).substr(0, 32);
+}
+
+Sql<void> PageCursor::open() {
+  auto layout = read_layout(db_, backfill_.table);
+  if (!layout) return std::unexpected(layout.error());
+  layout_ = std::move(*layout);
+  const auto mark = ledger_.begun(step_.id);
+  if (!mark) return std::unexpected(mark.error());
+  page_ = 0;
+  if (*mark && (*mark)->direction == step_.direction && (*mark)->reached.starts_with(kPage)) {
+    const std::uint64_t page = std::strtoull((*mark)->reached.c_str() + kPage.size(), nullptr, 10);
+    if (position_of(page) == (*mark)->reached) page_ = page;
+  }
+  reached_ = position_of(page_);
+  return {};
+}
+
+BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
+
+Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
+  if (phase_ == Phase::kPages && page_ > layout_.pages) {
+    auto layout = read_layout(db_, backfill_.table);
+    if (!layout) return std::unexpected(layout.error());
+    if (layout->files == layout_.files) {
+      phase_ = backfill_.filled == Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
+    } else {  // the table was rewritten, so unfilled rows can be on any page
+      layout_ = std::move(*layout);
+      page_ = 0;
+    }
+  }
+  if (phase_ == Phase::kDone) return std::nullopt;
+  const std::string fills = "UPDATE " + backfill_.table + " SET " + backfill_.set + " WHERE ";
+  batch_end_ = phase_ == Phase::kPages ? page_ + size : page_;
+  Batch batch;
+  batch.sql = phase_ == Phase::kPages    ? fills + in_pages(layout_, page_, batch_end_) + " AND " + backfill_.where
+              : phase_ == Phase::kSearch ? fill_remaining(backfill_, kRowsMoved)
+                                         : fills + backfill_.where;
+  batch.position = position_of(batch_end_);
+  batch.done = std::min(batch_end_, layout_.pages);
+  batch.total = layout_.pages;
+  batch.waits_long = phase_ != Phase::kPages;
+  return batch;
+}
+
+// A search reports its result through the mark, so that no reply is awaited while its rows are locked.
+Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const RunOptions& waits) {
+  auto done = ledger_.write_reached(run_, step_.id, batch.position);
+  if (done) done = db_.submit({batch.sql, index}, waits);
+  if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, kNoneFilled);
+  return done;
+}
+
+Sql<void> PageCursor::advance(const Batch& batch) {
+  page_ = batch_end_;
+  reached_ = batch.position;
+  if (phase_ == Phase::kWhole) phase_ = Phase::kDone;
+  if (phase_ != Phase::kSearch) return {};
+  const auto mark = ledger_.begun(step_.id);
+  if (!mark) return std::unexpected(mark.error());
+  if (*mark && (*mark)->reached == kAllFilled) {
+    reached_ = kAllFilled;
+    phase_ = Phase::kDone;
+  } else if (++searches_ == kSearchesMax) {
+    phase_ = Phase::kWhole;
+  }
+  return {};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,59 @@
+// page_cursor.h - walks a PostgreSQL table page by page, for the backfills that `split` writes.
+//
+// It needs no key and reads each page once, but meets a row again after an update has moved it. That is safe only
+// because the statement's condition excludes the rows that are filled. The position is in the step's mark, in the form
+// that released clients also read and write.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "applier/backfill/cursor.h"
+#include "db/postgres/backfill.h"
+#include "history/ledger.h"
+
+namespace syzygy::migration {
+
+class PageCursor final : public BackfillCursor {
+ public:
+  // The references must outlive it.
+  PageCursor(Connection& db, Ledger& ledger, const RunInfo& run, const Step& step, const Backfill& backfill)
+      : db_(db), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
+
+  // Finds the position from which an earlier run can be resumed, or else the first page.
+  Sql<void> open();
+  // Deferred. Writes that position to a new mark.
+  Sql<void> write_start() { return ledger_.write_reached(run_, step_.id, reached_); }
+  [[nodiscard]] std::uint64_t page() const { return page_; }
+  [[nodiscard]] std::uint64_t pages() const { return layout_.pages; }
+
+  [[nodiscard]] BatchLimits limits() const override;
+  Sql<std::optional<Batch>> next(std::uint64_t size) override;
+  [[nodiscard]] Query is_current() const override { return ledger_.has_reached(run_, step_.id, reached_); }
+  Sql<void> submit(const Batch& batch, std::size_t index, const RunOptions& waits) override;
+  Sql<void> advance(const Batch& batch) override;
+
+ private:
+  enum class Phase : std::uint8_t {
+    kPages,
+    kSearch,  // for the rows that updates have moved to finished pages
+    kWhole,   // the statement as written, because filled rows still match its condition
+    kDone,
+  };
+
+  [[nodiscard]] std::string position_of(std::uint64_t page) const;
+
+  Connection& db_;
+  Ledger& ledger_;
+  const RunInfo& run_;
+  const Step& step_;
+  const Backfill& backfill_;
+  TableLayout layout_;
+  Phase phase_ = Phase::kPages;
+  std::uint64_t page_ = 0;
+  std::uint64_t batch_end_ = 0;  // of the batch that next() returned last
+  int searches_ = 0;
+  std::string reached_;  // what the mark says
+};
+
+}  // namespace syzygy::migration

@@ -1,0 +1,34 @@
+// backfilling.h - db/backfilling.h for PostgreSQL.
+#pragma once
+
+#include "db/backfilling.h"
+
+namespace syzygy::migration {
+
+class PostgresBackfilling final : public Backfilling {
+ public:
+  PostgresBackfilling(Connection& db, Duration lock_timeout) : db_(db), lock_timeout_(lock_timeout) {}
+
+  [[nodiscard]] Dialect dialect() const override { return Dialect::kPostgres; }
+  Sql<std::string> current_settings() override;
+  Sql<Rows> read(const std::string& settings, const Query& query) override;
+  Sql<void> apply_settings(const std::string& settings, bool by_index) override;
+  Sql<TableFacts> describe_table(const std::string& settings, const BatchedStatement& statement) override;
+  Sql<std::vector<Definition>> look_up(const std::string& settings, const BatchedStatement& statement,
+                                       const std::vector<ObjectName>& relations,
+                                       const std::vector<std::string>& functions) override;
+  Sql<std::uint64_t> estimate_rows(const std::string& settings, const std::string& from) override;
+  [[nodiscard]] std::string literal_of(const std::string& column) const override;
+  [[nodiscard]] std::string confined(const std::string& update, const std::string& range) const override;
+  Sql<ReplicaLag> replica_lag() override;
+  Sql<Rows> ask(const std::string& query) override;
+  Sql<void> copy_privileges(const std::string& from, const std::string& to) override;
+
+ private:
+  Sql<std::vector<Rows>> read_all(const std::string& settings, std::vector<Query> queries);
+
+  Connection& db_;
+  Duration lock_timeout_;
+};
+
+}  // namespace syzygy::migration

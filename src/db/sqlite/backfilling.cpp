@@ -1,0 +1,114 @@
+#include "db/sqlite/backfilling.h"
+
+#include <cstdlib>
+#include <map>
+#include <utility>
+
+#include "db/quote.h"
+#include "migration/sql/tokens.h"
+
+namespace syzygy::migration {
+namespace {
+
+// The implicit rowid is not among them, because VACUUM may renumber it.
+constexpr const char* kUniqueIndexesQuery =
+    "select i.name, lower(k.name), coalesce(c.\"notnull\" and c.hidden = 0 and not k.desc, 0) "
+    "from pragma_index_list($1) i join pragma_index_xinfo(i.name) k left join pragma_table_xinfo($1) c on c.cid = "
+    "k.cid "
+    "where i.\"unique\" and not i.partial and i.origin <> 'pk' and k.key order by i.name, k.seqno";
+
+// Without a column, a foreign key refers to the primary key.
+constexpr const char* kReferencedQuery =
+    "select lower(c.name) from pragma_foreign_key_list($1) f join pragma_table_info($1) c "
+    "on coalesce(c.name = f.\"to\" collate nocase, c.pk > 0) "
+    "where f.\"table\" = $1 collate nocase and (select foreign_keys from pragma_foreign_keys)";
+
+// The verb of CREATE TRIGGER is the first one in its text.
+void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
+  const TokenList tokens(Dialect::kSqlite, row[1]);
+  std::size_t i = 0;
+  while (i < tokens.size() && !tokens.is_any(i, {"INSERT", "UPDATE", "DELETE"})) ++i;
+  if (tokens[i].is(deletes ? "DELETE" : "UPDATE")) facts.triggers.push_back({row[0], row[1], !tokens[i + 1].is("OF")});
+}
+
+}  // namespace
+
+Sql<std::string> SqliteBackfilling::current_settings() { return std::string(); }
+
+Sql<Rows> SqliteBackfilling::read(const std::string&, const Query& query) { return db_.query(query.sql, query.params); }
+
+Sql<void> SqliteBackfilling::apply_settings(const std::string&, bool) { return {}; }
+
+Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const BatchedStatement& statement) {
+  const std::string& table = statement.table.name;
+  const auto all = db_.query_all(
+      {{"select 1 from " + statement.table_sql + " limit 0"},  // fails if there is none
+       {"select 1 from sqlite_master where type = 'table' and name = $1 collate nocase", {table}},
+       {"select lower(name) from pragma_table_info($1) where pk > 0 order by pk", {table}},
+       {kUniqueIndexesQuery, {table}},
+       {"select name, sql from sqlite_master where type = 'trigger' and tbl_name = $1 collate nocase", {table}},
+       {kReferencedQuery, {table}}});
+  if (!all) return std::unexpected(all.error());
+  TableFacts facts;
+  if ((*all)[1].empty()) facts.obstacle = TableFacts::Obstacle::kNotATable;
+
+  // SQLite's primary keys may contain NULL.
+  std::vector<std::string> primary;
+  std::string with_null;
+  for (const Row& row : (*all)[2]) {
+    primary.push_back(row[0]);
+    with_null += (with_null.empty() ? "" : " or ") + quoted_identifier(row[0]) + " is null";
+  }
+  if (!primary.empty()) {
+    const auto nulls = db_.query("select 1 from " + statement.table_sql + " where " + with_null + " limit 1");
+    if (!nulls) return std::unexpected(nulls.error());
+    if (nulls->empty()) facts.keys.push_back(std::move(primary));
+  }
+  std::map<std::string, std::vector<std::string>> unique;
+  for (const Row& row : (*all)[3]) unique[row[0]].push_back(row[1]);
+  for (const Row& row : (*all)[3]) {
+    if (row[2] == "0") unique.erase(row[0]);
+  }
+  for (auto& [index, columns] : unique) facts.keys.push_back(std::move(columns));
+
+  for (const Row& row : (*all)[4]) add_sqlite_trigger(row, statement.deletes, facts);
+  for (const Row& row : (*all)[5]) facts.checked_late.insert(row[0]);
+  facts.refers_to_itself = !facts.checked_late.empty();
+  return facts;
+}
+
+Sql<std::vector<Definition>> SqliteBackfilling::look_up(const std::string&, const BatchedStatement& statement,
+                                                        const std::vector<ObjectName>& relations,
+                                                        const std::vector<std::string>&) {
+  std::vector<Definition> definitions;
+  for (const ObjectName& relation : relations) {
+    const auto view =
+        db_.query("select sql from sqlite_master where type = 'view' and name = $1 collate nocase", {relation.name});
+    if (!view) return std::unexpected(view.error());
+    definitions.push_back({relation.name, relation.name == statement.table.name, view->empty() ? "" : (*view)[0][0]});
+  }
+  return definitions;
+}
+
+Sql<std::uint64_t> SqliteBackfilling::estimate_rows(const std::string&, const std::string& from) {
+  const auto rows = db_.query("select count(*) from " + from);
+  if (!rows) return std::unexpected(rows.error());
+  return std::strtoull(rows->front()[0].c_str(), nullptr, 10);
+}
+
+// quote() ends a text at its first NUL. The concatenation removes the affinity of the cast.
+std::string SqliteBackfilling::literal_of(const std::string& column) const {
+  return "case when typeof(" + column + ") = 'text' and instr(" + column + ", char(0)) then '(cast(x''' || hex(" +
+         column + ") || ''' as text) || '''')' else quote(" + column + ") end";
+}
+
+// SQLite's triggers cannot change a row before it is stored.
+std::string SqliteBackfilling::confined(const std::string& update, const std::string&) const { return update; }
+
+Sql<ReplicaLag> SqliteBackfilling::replica_lag() { return ReplicaLag{Duration{0}, "SQLite has no standbys"}; }
+
+Sql<Rows> SqliteBackfilling::ask(const std::string& query) { return db_.query(query); }
+
+Sql<void> SqliteBackfilling::copy_privileges(const std::string&, const std::string&) { return {}; }
+
+}  // namespace syzygy::migration
