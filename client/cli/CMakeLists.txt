@@ -2,7 +2,7 @@
 # Parsing of flags, syzygy.toml and the lint baseline. Does not depend on gRPC or a database.
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
-  config/flags_of_local.cpp
+  config/flags_of_backfills.cpp config/flags_of_local.cpp
   lint/baseline.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address CLI11::CLI11 tomlplusplus::tomlplusplus)
 
@@ -16,6 +16,7 @@ syzygy_library(syzygy_cli
   output/daemon_text.cpp output/suggested_command.cpp
   run/activity_outbox.cpp run/activity_reporter.cpp run/client_options.cpp output/activity_report.cpp
   commands/workload.cpp output/usage_report.cpp run/usage_veto.cpp
+  commands/backfill.cpp output/backfill_report.cpp run/backfill_wait.cpp
   commands/verify.cpp lint/report.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp)

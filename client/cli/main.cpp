@@ -75,6 +75,7 @@ bool only_shows(const syzygy::cli::Invocation& invocation) {
   if (s.command == "history") return s.subcommand.empty();
   if (s.command == "presence") return s.subcommand.empty() || s.subcommand == "list";
   if (s.command == "workload") return true;
+  if (s.command == "backfill") return s.subcommand == "status";
   if (s.command == "target") return s.subcommand == "list";
   return kAlways.contains(s.command);
 }

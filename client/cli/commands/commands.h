@@ -49,6 +49,7 @@ int run_command(const Context& context, const VerifyArgs& args);
 int run_command(const Context& context, const ExplainArgs& args);
 int run_command(const Context& context, const DoctorArgs& args);
 int run_command(const Context& context, const AuditArgs& args);
+int run_command(const Context& context, const BackfillArgs& args);
 
 int run_mark_applied(const Context& context, const HistoryArgs& args);  // history mark-applied
 

@@ -8,6 +8,7 @@
 
 #include "applier/compare.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/output/backfill_report.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
@@ -32,7 +33,8 @@ int of_database(const Context& context) {
   if (!snapshot) return fail(context, kExitDatabase, snapshot.error());
   const std::string stays = migration::kept_table_stays(*snapshot);
   if (context.settings.output == "json") {
-    boost::json::array steps, acts;
+    boost::json::array steps, acts, incomplete;
+    for (const auto& backfill : snapshot->backfills) incomplete.push_back(backfill_json(backfill));
     for (const auto& e : *history) {
       steps.push_back(boost::json::object{
           {"id", e.id.value},
@@ -57,7 +59,8 @@ int of_database(const Context& context) {
                                          {"token", a.token.value}});
     }
     fmt::print("{}\n",
-               boost::json::serialize(boost::json::object{{"history", steps}, {"audit", acts}, {"kept_table", stays}}));
+               boost::json::serialize(boost::json::object{
+                   {"history", steps}, {"audit", acts}, {"kept_table", stays}, {"incomplete_backfills", incomplete}}));
     return kExitOk;
   }
   if (history->empty()) fmt::print("{}: Syzygy has not applied any migrations\n", (*target)->describe());
@@ -66,6 +69,7 @@ int of_database(const Context& context) {
                e.id.value, e.stage ? to_string(*e.stage) : "-", duration_text(e.took), e.token.value, e.who,
                e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
   }
+  for (const auto& backfill : snapshot->backfills) fmt::print("incomplete backfill {}\n", backfill_line(backfill));
   for (const auto& a : *audit) {
     fmt::print("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ", a.step.value,
                a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);

@@ -56,6 +56,10 @@ std::vector<ListedMigration> list_migrations(const std::vector<Migration>& direc
   for (const migration::BegunStep& mark : snapshot.begun) {
     if (mark.ended.empty()) begun.insert(migration::step_key(mark.id));
   }
+  std::map<std::string, Stage> incomplete;
+  for (const migration::BackfillRecord& backfill : snapshot.backfills) {
+    incomplete.emplace(migration::step_key(backfill.step.id), backfill.step.stage);
+  }
   for (const Migration& one : directory) {
     const std::string key = migration::step_key(one.id);
     ListedMigration line{one.id.value, one.name, one.up.path, "pending"};
@@ -65,6 +69,9 @@ std::vector<ListedMigration> list_migrations(const std::vector<Migration>& direc
       line.state = same ? "applied" : "changed";
       line.stage = step.stage;
       line.applied_at = found->second->at;
+    } else if (incomplete.contains(key)) {
+      line.state = "incomplete";
+      line.stage = incomplete.at(key);
     } else if (pending != nullptr && pending->contains(key)) {
       line.stage = pending->at(key);
     } else if (pending != nullptr) {

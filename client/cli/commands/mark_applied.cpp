@@ -20,7 +20,11 @@ int run_mark_applied(const Context& context, const HistoryArgs& args) {
   if (!opened) return refused(opened.error());
   const auto snapshot = opened->read_history();
   if (!snapshot) return refused(snapshot.error());
-  const std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
+  std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
+  for (const migration::BackfillRecord& backfill : snapshot->backfills) {  // a queued one can be marked as complete
+    if (!same_id(backfill.step.id, StepId{args.step})) continue;
+    std::erase_if(applied, [&](const AppliedStep& one) { return same_id(one.id, backfill.step.id); });
+  }
   const auto is_required = [&](const AppliedStep& step) { return same_id(step.id, StepId{args.required}); };
   if (!args.required.empty() && std::ranges::none_of(applied, is_required)) {
     return fail(context, kExitPlan,

@@ -7,10 +7,13 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/plan.h"
 #include "client/cli/commands/vote.h"
+#include "client/cli/output/backfill_report.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/activity_reporter.h"
+#include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/cancellation.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/direct.h"
@@ -35,8 +38,13 @@ bool is_prefix_of(const Plan& part, Plan whole) {
 class NativeRunner : public Runner {
  public:
   NativeRunner(const Context& context, const MigrateArgs& args, Migrations migrations)
-      : context_(context), args_(args), migrations_(std::move(migrations)), veto_(context, args.unused_for) {}
+      : context_(context),
+        args_(args),
+        migrations_(std::move(migrations)),
+        veto_(context, args.unused_for),
+        activity_(context.settings) {}
 
+  Migrations& migrations() { return migrations_; }
   UsageVeto& veto() { return veto_; }
 
   void attach(Session& session) { session_ = &session; }
@@ -163,7 +171,7 @@ class NativeRunner : public Runner {
     if (!fencing) return decline(fencing.error().message);
     fenced_ = true;
     for (const auto& step : elected.round.plan().steps())
-      fenced_ = fenced_ && (step.atomic() || fencing->outside_transaction);
+      fenced_ = fenced_ && (step.atomic() || fencing->outside_transaction || is_backfill(step));
     if (!fenced_)
       context_.reporter.warn("non-transactional steps will run without the fence: " + fencing->why_not +
                              ". To fence them, set --database to the server's own address");
@@ -253,6 +261,13 @@ class NativeRunner : public Runner {
 
     [[nodiscard]] const std::string& step() const { return plan.steps[index].id.value; }
   };
+
+  // Each of its batches is a fenced transaction, so it needs no session lock.
+  [[nodiscard]] bool is_backfill(const v1::Step& step) const {
+    const Migration* file = find_migration(migrations_.directory(), StepId{step.id()});
+    if (file == nullptr) return false;
+    return step.direction() == v1::DIRECTION_DOWN ? file->down && file->down->backfill : file->up.backfill.has_value();
+  }
 
   // Notes which steps of the first plan have been applied since, by any party.
   void count_done(ReadCause cause, const CurrentPlan& current) {
@@ -414,6 +429,7 @@ class NativeRunner : public Runner {
   void report(const std::string& step, std::size_t index, const migration::Progress& progress) {
     using Kind = migration::Progress::Kind;
     print_progress(context_.reporter, step, progress);
+    if (progress.kind == Kind::kBackfill) return activity_.backfill(to_activity(*progress.backfill));
     if (progress.kind == Kind::kWarning) return;
     // The start of a step's only statement is worth sending only if the step was reported as blocked.
     const bool was_blocked = std::exchange(blocked_, progress.kind == Kind::kBlocked);
@@ -434,6 +450,7 @@ class NativeRunner : public Runner {
   const MigrateArgs& args_;
   Migrations migrations_;
   UsageVeto veto_;
+  ActivityReporter activity_;
   Session* session_ = nullptr;
   int holder_reported_ = 0;
   bool blocked_ = false;  // the last progress was kBlocked
@@ -486,6 +503,19 @@ Ended take_part(const Context& context, const std::shared_ptr<Client>& client, N
   return ended;
 }
 
+// Takes part until a session ends for another reason than --unused-for.
+Ended take_part_when_allowed(const Context& context, const std::shared_ptr<Client>& client, NativeRunner& runner) {
+  // Read ahead of the session, whose options depend on the plan.
+  const BootTime started = BootClock::now();
+  Result<Pending> first = runner.read_pending(ReadCause::kFirst);
+  const auto reread = [&] { first = runner.read_pending(ReadCause::kRegular); };
+  for (;;) {
+    if (auto held = runner.veto().await(started + context.settings.timeout, reread)) return std::move(*held);
+    Ended ended = take_part(context, client, runner, first, started);
+    if (ended.outcome != "left" || !runner.veto().withdrew()) return ended;
+  }
+}
+
 int require_settings(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
   if (s.local) return require_project(context);
@@ -527,15 +557,11 @@ int run_command(const Context& context, const MigrateArgs& args) {
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
   NativeRunner runner(context, args, std::move(*opened));
-  // Read ahead of the session, whose options depend on the plan.
-  const BootTime started = BootClock::now();
-  Result<Pending> first = runner.read_pending(ReadCause::kFirst);
-  const auto reread = [&] { first = runner.read_pending(ReadCause::kRegular); };
+  BackfillWait backfills(context, runner.migrations(), s.timeout);
   Ended ended;
   do {
-    if (auto held = runner.veto().await(started + s.timeout, reread)) return finish(*held, context.reporter, s);
-    ended = take_part(context, client, runner, first, started);
-  } while (ended.outcome == "left" && runner.veto().withdrew());
+    ended = take_part_when_allowed(context, client, runner);
+  } while (backfills.runs_again(ended));
   runner.await_replicas(ended);
   return finish(ended, context.reporter, s);
 }

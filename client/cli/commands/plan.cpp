@@ -32,8 +32,15 @@ json::object as_json(const PlannedStep& step) {
           {"source", to_string(step.decision.source)},
           {"why", step.decision.why},
           {"atomic", step.step.atomic},
+          {"backfill", step.backfill.has_value()},
+          {"background", step.backfill && step.backfill->background},
           {"statements", step.statements.size()},
           {"content", step.step.content}};
+}
+
+std::string_view how_it_runs(const PlannedStep& step) {
+  if (step.backfill) return step.backfill->background ? "in the background" : "in batches";
+  return step.step.atomic ? "in a transaction" : "outside a transaction";
 }
 
 json::object as_json(const HeldBack& back) {
@@ -79,6 +86,10 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
     json::array steps;
     json::array held;
     json::array unknown;
+    json::array waiting;
+    for (const WaitingStep& one : plan.waiting) {
+      waiting.push_back(json::object{{"id", one.id.value}, {"backfill", one.backfill.value}, {"why", one.why}});
+    }
     for (const PlannedStep& step : plan.steps) steps.push_back(as_json(step));
     for (const HeldBack& back : plan.held_back) held.push_back(as_json(back));
     for (const StepId& id : plan.not_in_directory) unknown.emplace_back(id.value);
@@ -88,13 +99,15 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
                                                     {"plan_hash", hash},
                                                     {"steps", steps},
                                                     {"held_back", held},
+                                                    {"waiting", waiting},
                                                     {"not_in_directory", unknown}}));
     return kExitOk;
   }
   fmt::print("{}{}, stage {}\n", target.empty() ? "" : target + " on ", shown(where), to_string(plan.plan.stage));
   if (const std::string why = why_everything(context.settings, plan); !why.empty()) fmt::print("{}\n", why);
   if (plan.steps.empty()) {
-    fmt::print("{}\n", plan.held_back.empty() ? "nothing is pending" : "nothing to run in this stage");
+    fmt::print("{}\n",
+               plan.held_back.empty() && plan.waiting.empty() ? "nothing is pending" : "nothing to run in this stage");
   }
   std::size_t width = 24;
   const auto named = [](const PlannedStep& step) {
@@ -102,11 +115,13 @@ int show_plan(const Context& context, const std::string& where, const MigrationP
   };
   for (const PlannedStep& step : plan.steps) width = std::min<std::size_t>(60, std::max(width, named(step).size()));
   for (const PlannedStep& step : plan.steps) {
-    fmt::print("  {:<5} {:<{}} {:<12} {}  {}\n", to_string(step.step.direction), named(step), width,
-               to_string(step.decision.stage), step.step.atomic ? "in a transaction     " : "outside a transaction",
-               shown(step.decision.why));
+    fmt::print("  {:<5} {:<{}} {:<12} {:<21}  {}\n", to_string(step.step.direction), named(step), width,
+               to_string(step.decision.stage), how_it_runs(step), shown(step.decision.why));
   }
   for (const HeldBack& back : plan.held_back) fmt::print("  deferred {}: {}\n", shown(back.id.value), shown(back.why));
+  for (const WaitingStep& one : plan.waiting) {
+    fmt::print("  {} waits for backfill {}: {}\n", shown(one.id.value), shown(one.backfill.value), shown(one.why));
+  }
   for (const StepId& id : plan.not_in_directory)
     fmt::print("  applied, but not in this directory (an older image?): {}\n", shown(id.value));
   if (!hash.empty()) fmt::print("plan hash {}\n", hash);

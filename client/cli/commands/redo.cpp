@@ -17,8 +17,9 @@ int run_command(const Context& context, const RedoArgs&) {
     if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
       just_reverted = snapshot.recent.front().id;
     }
-    auto plan = make_redo_plan(opened->directory(), migration::applied_steps(snapshot), just_reverted,
-                               plan_request(context.settings));
+    PlanRequest request = plan_request(context.settings);
+    if (!snapshot.backfills.empty()) request.backfills = migration::incomplete_backfills(snapshot);
+    auto plan = make_redo_plan(opened->directory(), migration::applied_steps(snapshot), just_reverted, request);
     if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
     return plan;
   });

@@ -102,6 +102,13 @@ struct HistoryArgs {
   std::string required;  // of mark-applied
 };
 
+struct BackfillArgs {
+  std::string step;      // empty: all
+  Duration time_max{0};  // of run; 0: no limit
+  bool watch = false;
+  bool edited = false;  // of resume
+};
+
 struct GuardArgs {
   std::string mode = "reject";  // or "require"
   std::vector<std::string> allow_roles;
@@ -199,6 +206,6 @@ struct CheckArgs {
 using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
                                PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
                                SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs,
-                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs>;
+                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs, BackfillArgs>;
 
 }  // namespace syzygy::cli

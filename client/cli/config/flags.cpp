@@ -62,6 +62,11 @@ CLI::Option* Flags::duration(const std::string& flag, Duration& value, const std
   return keep(flag, duration_argument(flag, value, help));
 }
 
+CLI::Option* Flags::size(const std::string& flag, std::uint64_t& value, const std::string& help) {
+  CLI::Option* option = app_->add_option(flag, value, help)->transform(CLI::AsSizeValue(false).description(""));
+  return keep(flag, option->type_name("SIZE"));
+}
+
 CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, const std::string& help) {
   CLI::Option* option = app_->add_option_function<std::string>(
       flag,

@@ -58,6 +58,9 @@ class Flags {
   CLI::Option* each(const std::string& flag, std::vector<std::string>& values, const std::string& help);
   CLI::Option* duration(const std::string& flag, Duration& value, const std::string& help);
 
+  // A number of bytes with a unit, such as 20MB.
+  CLI::Option* size(const std::string& flag, std::uint64_t& value, const std::string& help);
+
   // Only on the command line, for a flag whose variable and key already configure another command.
   CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
 
@@ -109,6 +112,9 @@ void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init
 std::string resolve_local(Settings& s, const Arguments& arguments,
                           const std::function<const char*(const std::string&)>& environment);
 
+void declare_backfill(CLI::App& app, Commands& commands, Settings& s);  // for declare_operators()
+
+void add_backfill_limits(Flags& flags, Settings& s);
 void add_daemon(Flags& flags, Settings& s);
 void add_output(Flags& flags, Settings& s);
 void add_target(Flags& flags, Settings& s);

@@ -240,6 +240,7 @@ void declare_operators(CLI::App& app, Commands& commands, Settings& s) {
   declare_status(app, commands, s);
   declare_target(app, commands, s);
   declare_history(app, commands, s);
+  declare_backfill(app, commands, s);
   declare_guard(app, commands, s);
   declare_workload(app, commands, s);
   declare_sever(app, commands, s);

@@ -42,6 +42,7 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
       ->one_of("--on-blocked", args.on_blocked,
                "What to do if an earlier applier's session is still running: wait or terminate", {"wait", "terminate"})
       ->capture_default_str();
+  add_backfill_limits(*flags, s);
   const Flags::Group emergency(*flags, "Emergency");
   flags->yes("--break-glass", args.break_glass,
              "In an emergency, apply without the daemon or a quorum; the fence still applies (needs --reason)");

@@ -58,6 +58,13 @@ struct Settings {
   Duration lock_patience{300'000};
   Duration yield_after{0};
 
+  // Backfills; see BackfillOptions in db/options.h.
+  Duration batch_time{0};  // 0: the default
+  std::optional<std::uint32_t> batch_rows;
+  Duration max_lag{0};
+  std::uint64_t max_wal_rate = 0;
+  std::string pause_when;
+
   // The migrations, and which of them to plan.
   std::string dir;
   std::vector<std::string> left_out;  // top-level `exclude` in syzygy.toml: files that every command ignores

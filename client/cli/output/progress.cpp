@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/name.h"
+#include "client/cli/output/backfill_report.h"
 #include "client/cli/output/messages.h"
 
 namespace syzygy::cli {
@@ -29,6 +30,7 @@ v1::StepProgress::Kind kind_of(const migration::Progress& progress) {
     case ProgressKind::kTerminated:
     case ProgressKind::kIndexDropped:
     case ProgressKind::kGaveWay:
+    case ProgressKind::kBackfill:
       break;
   }
   return v1::StepProgress::KIND_RUNNING;
@@ -64,6 +66,10 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const migr
 
 void print_progress(ProgressReporter& reporter, const std::string& step, const migration::Progress& progress) {
   if (progress.kind == ProgressKind::kStatement || progress.kind == ProgressKind::kWorking) return;
+  if (progress.kind == ProgressKind::kBackfill) {
+    reporter.show(progress.backfill->has_worker() ? progress_bar(*progress.backfill) : "");
+    if (progress.text.empty()) return;
+  }
   const std::string line = (step.empty() ? "" : step + ": ") + progress.text;
   if (progress.kind == ProgressKind::kWarning) {
     reporter.warn(line);
@@ -82,8 +88,10 @@ migration::RunObserver printing_observer(ProgressReporter& reporter, const Plan&
                   "); checking whether the step was committed");
   };
   observer.on_applied = [&reporter](const PlannedStep& step, std::optional<Duration> took) {
-    reporter.say(fmt::format("{} {} ({})", step.step.direction == Direction::kUp ? "applied" : "reverted",
-                             whole_name(step), took ? duration_text(*took) : "confirmed after reconnecting"));
+    const bool background = step.backfill && step.backfill->background;
+    const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
+    reporter.say(fmt::format("{} {} ({})", done, whole_name(step),
+                             took ? duration_text(*took) : "confirmed after reconnecting"));
   };
   return observer;
 }

@@ -45,6 +45,12 @@ void ProgressReporter::now(const std::string& line) {
   }
 }
 
+void ProgressReporter::show(const std::string& line) {
+  shown_ = shown(line);
+  erase();
+  draw();
+}
+
 void ProgressReporter::tick() {
   if (terminal_) return draw();
   if (!line_.empty() && BootClock::now() - spoke_ >= kSilenceMax) {
@@ -55,8 +61,8 @@ void ProgressReporter::tick() {
 }
 
 void ProgressReporter::draw() {
-  if (!terminal_ || line_.empty()) return;
-  std::string text = line_ + "; waiting " + waited();
+  if (!terminal_ || (line_.empty() && shown_.empty())) return;
+  std::string text = shown_.empty() ? line_ + "; waiting " + waited() : shown_;
   if (text.size() >= columns_) {
     text.resize(columns_ - 4);
     while (!text.empty() && (static_cast<unsigned char>(text.back()) & 0xC0) == 0x80)

@@ -24,6 +24,9 @@ class ProgressReporter {
   // Sets the current status. An empty line clears it.
   void now(const std::string& line);
 
+  // Shows a line that changes too often for a log, on a terminal only. It hides the status until it is cleared.
+  void show(const std::string& line);
+
   // Call at least once a second. Updates the elapsed time, and repeats the status in a log that has been silent.
   void tick();
 
@@ -36,6 +39,7 @@ class ProgressReporter {
   std::size_t columns_;
   bool drawn_ = false;
   std::string line_;
+  std::string shown_;
   std::string said_;  // the last permanent line
   BootTime since_;
   BootTime spoke_;

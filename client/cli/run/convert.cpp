@@ -108,10 +108,10 @@ v1::Snapshot snapshot_of(const migration::Snapshot& snapshot, const std::vector<
   }
   if (last_known) out.set_last_step(last_known->value);
   constexpr std::size_t kStandingMax = 256;
-  const std::size_t all = snapshot.applied.size();
+  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  const std::size_t all = applied.size();
   out.set_standing_all(all <= kStandingMax);
-  for (std::size_t i = all > kStandingMax ? all - kStandingMax : 0; i < all; ++i)
-    out.add_standing(snapshot.applied[i].step.id.value);
+  for (std::size_t i = all > kStandingMax ? all - kStandingMax : 0; i < all; ++i) out.add_standing(applied[i].id.value);
   return out;
 }
 

@@ -11,6 +11,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/driver.h"
 #include "migration/plan/stage_order.h"
 
@@ -218,7 +219,8 @@ class DirectRun {
 
 // Whether the error is that the last applied migration was edited.
 bool is_edit_of_last(const Error& error, const migration::Snapshot& snapshot) {
-  return error.reason == "STEP_CHANGED" && same_id(StepId{error.metadata.at("id")}, snapshot.applied.back().step.id);
+  return error.reason == "STEP_CHANGED" &&
+         same_id(StepId{error.metadata.at("id")}, migration::applied_steps(snapshot).back().id);
 }
 
 }  // namespace
@@ -229,7 +231,13 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
       !allowed) {
     return fail(context, plan_exit_code(allowed.error()), allowed.error());
   }
-  return finish(DirectRun(context, migrations, args, planner).run(), context.reporter, context.settings);
+  // In an emergency, the operator needs the result now.
+  BackfillWait backfills(context, migrations, context.settings.local ? context.settings.timeout : Duration{0});
+  Ended ended;
+  do {
+    ended = DirectRun(context, migrations, args, planner).run();
+  } while (backfills.runs_again(ended));
+  return finish(ended, context.reporter, context.settings);
 }
 
 int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args) {

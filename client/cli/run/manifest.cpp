@@ -28,6 +28,7 @@ StageHints stage_hints(const MigrationPlan& plan) {
   for (const Step& step : plan.plan.steps) hints[step.id] = step.stage;
   const Stage other = plan.plan.stage == PlanStage::kPreDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
   for (const HeldBack& deferred : plan.held_back) hints[deferred.id] = other;
+  for (const WaitingStep& waiting : plan.waiting) hints[waiting.id] = waiting.stage;
   return hints;
 }
 

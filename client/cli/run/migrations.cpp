@@ -36,6 +36,11 @@ migration::TargetOptions target_options(const Context& context, Reach reach) {
   options.lock_patience = settings.lock_patience;
   options.yield_after = settings.yield_after;
   if (settings.lease.count() > 0) options.lease = settings.lease;
+  if (settings.batch_time.count() > 0) options.backfill.batch_time = settings.batch_time;
+  if (settings.batch_rows) options.backfill.batch_rows = *settings.batch_rows;
+  options.backfill.max_lag = settings.max_lag;
+  options.backfill.max_wal_rate = settings.max_wal_rate;
+  options.backfill.pause_when = settings.pause_when;
   options.replicas = settings.replicas;
   options.password_command = settings.password_command;
   options.quit = context.quit;
@@ -189,7 +194,11 @@ Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, cons
   PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
+  request.backfills = migration::incomplete_backfills(snapshot);
   auto plan = make_plan(directory_, applied, request);
+  const auto queues = [](const PlannedStep& step) { return step.backfill && step.backfill->background; };
+  seen_.incomplete |= !snapshot.backfills.empty() || (plan && std::ranges::any_of(plan->steps, queues));
+  seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
 }

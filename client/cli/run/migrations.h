@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "applier/target.h"
@@ -47,6 +48,13 @@ class Migrations {
   // `flags` complete the commands that an error suggests.
   [[nodiscard]] Result<MigrationPlan> plan(const migration::Snapshot& snapshot, const CommandFlags& flags);
 
+  // What the plans since the last call have shown of backfills.
+  struct SeenBackfills {
+    bool incomplete = false;  // one is incomplete, or was to be queued
+    bool waiting = false;     // a migration was left out because of one
+  };
+  SeenBackfills take_seen_backfills() { return std::exchange(seen_, {}); }
+
   [[nodiscard]] migration::Target& target() { return *target_; }
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<migration::KnownStep> known() const { return migration::known_steps(directory_); }
@@ -65,6 +73,7 @@ class Migrations {
   PlanRequest request_;
   migration::TargetOptions options_;
   std::string format_;
+  SeenBackfills seen_;
   bool history_empty_ = false;  // when it was last read
 };
 

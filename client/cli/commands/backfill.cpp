@@ -1,0 +1,235 @@
+// syzygy backfill: the worker for background backfills, and their status and controls. It needs only the database.
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <cstdio>
+#include <set>
+#include <utility>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/backfill_report.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/progress.h"
+#include "client/cli/output/result.h"
+#include "client/cli/output/suggested_command.h"
+#include "client/cli/run/activity_reporter.h"
+#include "client/cli/run/driver.h"
+#include "client/cli/run/migrations.h"
+#include "db/pacing.h"
+
+namespace syzygy::cli {
+namespace {
+
+using Backfills = std::vector<migration::BackfillRecord>;
+
+constexpr Duration kBackfillLookEvery{500};  // while there is nothing to work on, and for --watch
+
+bool is_left_to_do(const migration::BackfillRecord& backfill) {
+  return !backfill.complete && backfill.control != migration::BackfillControl::kCancel;
+}
+
+class BackfillCommand {
+ public:
+  BackfillCommand(const Context& context, const BackfillArgs& args, migration::Target& target)
+      : context_(context), s_(context.settings), args_(args), target_(target), activity_(context.settings) {}
+
+  int status() {
+    for (std::string last;;) {
+      const auto backfills = read();
+      if (!backfills) return refused(backfills.error());
+      const auto next = std::ranges::find_if(*backfills, is_left_to_do);
+      const bool ends = !args_.watch || next == backfills->end();
+      // On a terminal the bar shows the progress, so only a change of state is printed.
+      const bool bar = s_.output != "json" && ::isatty(STDERR_FILENO) == 1;
+      std::string now;
+      for (const auto& one : *backfills) now += bar ? std::string(to_string(one.state())) : backfill_line(one);
+      context_.reporter.show("");
+      if (ends || now != last) print(*backfills);
+      if (ends) return kExitOk;
+      last = std::move(now);
+      if (std::fflush(stdout) != 0) return kExitOk;  // main() reports that
+      context_.reporter.show(progress_bar(*next));
+      if (!migration::pause(kBackfillLookEvery, context_.quit)) return interrupted();
+    }
+  }
+
+  int control(migration::BackfillControl control) {
+    const auto done = target_.control_backfill(StepId{args_.step}, {control, args_.edited, actor_of(s_), s_.reason});
+    return done ? status() : refused(done.error());
+  }
+
+  int run(std::vector<migration::KnownStep> directory) {
+    work_.incarnation = random_incarnation();
+    work_.who = s_.party.empty() ? actor_of(s_) : s_.party + " (" + actor_of(s_) + ")";
+    work_.directory = std::move(directory);
+    const migration::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
+    for (;;) {
+      if (context_.quit.stop_requested()) return interrupted();
+      const auto backfills = read();
+      if (!backfills) {
+        if (const auto code = after_error(backfills.error(), deadline)) return *code;
+        continue;
+      }
+      Backfills left;
+      std::ranges::copy_if(*backfills, std::back_inserter(left), [&](const migration::BackfillRecord& one) {
+        return one.background && is_left_to_do(one) && !failed_.contains(one.step.id);
+      });
+      if (left.empty() || deadline.over()) return end(*backfills, !left.empty());
+      if (const auto code = take_turn(left, deadline)) return *code;
+    }
+  }
+
+ private:
+  // Those that the command names. The daemon is told about all.
+  Result<Backfills> read() {
+    auto backfills = target_.backfills();
+    if (!backfills) return backfills;
+    std::vector<activity::Backfill> all;
+    for (const auto& backfill : *backfills) all.push_back(to_activity(backfill));
+    activity_.all_backfills(std::move(all));
+    if (args_.step.empty()) return backfills;
+    std::erase_if(*backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{args_.step}); });
+    if (!backfills->empty()) return backfills;
+    return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
+                   target_.describe() + " has no backfill " + printable(args_.step) +
+                       ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, command_flags(s_)));
+  }
+
+  void print(const Backfills& backfills) const {
+    boost::json::array rows;
+    std::string text;
+    for (const auto& backfill : backfills) {
+      rows.push_back(backfill_json(backfill));
+      text += (text.empty() ? "" : "\n") + backfill_line(backfill);
+      const bool live = backfill.has_worker();
+      for (std::string detail :
+           {live ? "Worker: " + shown(backfill.worker) : "", backfill_cause(backfill, command_flags(s_)),
+            live && !backfill.throttle.warning.empty() ? "Warning: " + shown(backfill.throttle.warning) : ""}) {
+        if (const std::size_t line = detail.find('\n'); line != std::string::npos) detail.insert(line + 1, "  ");
+        if (!detail.empty()) text += "\n  " + detail;
+      }
+    }
+    print_result(s_, {{"backfills", rows}}, text.empty() ? target_.describe() + " has no backfills" : text);
+  }
+
+  // Works on the first backfill that is free, or waits a moment. Returns an exit code if the command is over.
+  std::optional<int> take_turn(const Backfills& left, const migration::Deadline& deadline) {
+    const auto free = std::ranges::find_if(left, [&](const migration::BackfillRecord& one) {
+      return one.control == migration::BackfillControl::kRun &&
+             (!one.has_worker() || one.incarnation == work_.incarnation);
+    });
+    if (free == left.end()) {
+      const migration::BackfillRecord& first = left.front();
+      const bool paused = first.control == migration::BackfillControl::kPause;
+      context_.reporter.now("waiting for backfill " + first.step.id.value + ". " +
+                            (paused ? backfill_cause(first, command_flags(s_)) : "Its worker is " + first.worker));
+      context_.reporter.tick();
+      unreachable_.reset();
+      return rest(deadline);
+    }
+    context_.reporter.now("");
+    context_.reporter.say("working on backfill " + backfill_line(*free));
+    work_.id = free->step.id;
+    work_.time_max = deadline.left();
+    worked_on_.insert(work_.id);
+    const auto on_progress = [&](const migration::Progress& progress) {
+      print_progress(context_.reporter, work_.id.value, progress);
+      if (progress.backfill == nullptr) return;
+      activity_.backfill(to_activity(*progress.backfill));
+      if (progress.backfill->done > free->done) unreachable_.reset();
+    };
+    const auto ended = target_.work_on_backfill(work_, on_progress, context_.quit);
+    context_.reporter.show("");
+    if (ended) return *ended == migration::BackfillEnd::kUnavailable ? rest(deadline) : std::nullopt;
+    if (ended.error().reason != "BACKFILL_FAILED") return after_error(ended.error(), deadline);
+    // The others may still succeed.
+    failed_.insert(work_.id);
+    failures_ += (failures_.empty() ? "" : "\n") + ended.error().message;
+    return std::nullopt;
+  }
+
+  // Nothing is in doubt after a lost connection, because the cursor is read again.
+  std::optional<int> after_error(const Error& error, const migration::Deadline& deadline) {
+    if (context_.quit.stop_requested()) return interrupted();
+    if (!unreachable_) unreachable_.emplace(s_.lock_patience.count() > 0 ? s_.lock_patience : Duration::max());
+    const bool transient = error.code == ErrorCode::kUnavailable || error.metadata.contains("read_only");
+    if (!transient || unreachable_->over() || deadline.over()) return refused(error);
+    context_.reporter.warn(error.message + " Retrying.");
+    return rest(deadline);
+  }
+
+  std::optional<int> rest(const migration::Deadline& deadline) const {
+    const Duration time = std::min(kBackfillLookEvery, deadline.left() + Duration{1});
+    return migration::pause(time, context_.quit) ? std::nullopt : std::optional(interrupted());
+  }
+
+  int end(const Backfills& backfills, bool time_is_up) const {
+    context_.reporter.now("");
+    if (!failures_.empty()) return fail(context_, kExitFailed, failures_);
+    for (const auto& one : backfills) {
+      if (one.state() != migration::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
+      return fail(context_, kExitSevered,
+                  "backfill " + backfill_line(one) + "\n" + backfill_cause(one, command_flags(s_)));
+    }
+    if (time_is_up) context_.reporter.say("--for has passed; the next run continues at the cursor");
+    if (!time_is_up && worked_on_.empty()) context_.reporter.say("nothing to do: no background backfill is queued");
+    print(backfills);
+    return kExitOk;
+  }
+
+  [[nodiscard]] int refused(const Error& error) const { return fail(context_, plan_exit_code(error), error); }
+
+  [[nodiscard]] int interrupted() const {
+    context_.reporter.show("");
+    context_.reporter.now("");
+    return fail(context_, kExitSignalBase + context_.stop.signal(),
+                s_.subcommand == "run" ? "interrupted by a signal; the next run continues at the cursor"
+                                       : "interrupted by a signal");
+  }
+
+  const Context& context_;
+  const Settings& s_;
+  const BackfillArgs& args_;
+  migration::Target& target_;
+  ActivityReporter activity_;
+  migration::BackfillWork work_;
+  std::set<StepId> worked_on_;
+  std::set<StepId> failed_;
+  std::string failures_;
+  std::optional<migration::Deadline> unreachable_;  // when to give up on the database, unless there is progress
+};
+
+int run_backfills(const Context& context, const BackfillArgs& args) {
+  if (context.settings.dir.empty()) {
+    auto target = migration::open_target(context.settings.database, target_options(context, Reach::kPatiently));
+    if (!target) return fail(context, kExitDatabase, target.error());
+    return BackfillCommand(context, args, **target).run({});
+  }
+  auto opened = Migrations::open(context, Reach::kPatiently);
+  if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
+  return BackfillCommand(context, args, opened->target()).run(opened->known());
+}
+
+}  // namespace
+
+int run_command(const Context& context, const BackfillArgs& args) {
+  using Control = migration::BackfillControl;
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
+  if (s.subcommand == "run") return run_backfills(context, args);
+  if (s.subcommand == "cancel") {
+    if (const int code = require(context, s.reason, "--reason", "the formula is wrong")) return code;
+  }
+  auto target = migration::open_target(s.database, target_options(context));
+  if (!target) return fail(context, kExitDatabase, target.error());
+  BackfillCommand command(context, args, **target);
+  if (s.subcommand == "status") return command.status();
+  return command.control(s.subcommand == "pause"    ? Control::kPause
+                         : s.subcommand == "cancel" ? Control::kCancel
+                                                    : Control::kRun);
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,112 @@
+#include "client/cli/run/backfill_wait.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "applier/progress.h"
+#include "client/cli/output/backfill_report.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/suggested_command.h"
+#include "db/pacing.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kBackfillPollEvery{500};
+
+bool stop_waiting(Ended& ended, int code, std::string outcome, std::string message) {
+  ended.exit_code = code;
+  ended.outcome = std::move(outcome);
+  ended.message = (ended.steps_done > 0 ? ended.message + "; " : "") + std::move(message);
+  return false;
+}
+
+std::string waiting_text(const MigrationPlan& plan, const migration::BackfillRecord& backfill,
+                         const CommandFlags& flags) {
+  const WaitingStep& first = plan.waiting.front();
+  const std::string cause = backfill_cause(backfill, flags);
+  return "migration " + first.id.value + " (" + first.why + ")" +
+         (plan.waiting.size() > 1 ? " and " + std::to_string(plan.waiting.size() - 1) + " more wait" : " waits") +
+         " for backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
+}
+
+void name_incomplete(Ended& ended, const migration::Snapshot& snapshot, const CommandFlags& flags) {
+  for (const migration::BackfillRecord& backfill : snapshot.backfills) {
+    const std::string cause = backfill_cause(backfill, flags);
+    ended.message += "\nincomplete backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
+  }
+}
+
+}  // namespace
+
+bool BackfillWait::runs_again(Ended& ended) {
+  const Migrations::SeenBackfills seen = migrations_.take_seen_backfills();
+  const bool succeeded = ended.exit_code == kExitOk && ended.outcome != "voted";
+  const bool again = succeeded && seen.incomplete && await(ended, seen.waiting);
+  context_.reporter.show("");
+  static_cast<void>(migrations_.take_seen_backfills());
+  ended.steps_done += earlier_steps_;
+  earlier_steps_ = ended.steps_done;
+  return again;
+}
+
+bool BackfillWait::await(Ended& ended, bool left_out) {
+  const CommandFlags flags = command_flags(context_.settings);
+  if (!left_out) {
+    if (const auto snapshot = migrations_.target().snapshot()) name_incomplete(ended, *snapshot, flags);
+    return false;
+  }
+  std::optional<MigrationPlan> plan;
+  std::pair<std::size_t, std::size_t> planned_for;  // the sizes of the history and of its incomplete backfills
+  std::optional<migration::BackfillState> told;
+  BootTime tell_at{};
+  for (;;) {
+    if (const int signal = context_.stop.signal()) {
+      return stop_waiting(ended, kExitSignalBase + signal, "left", "interrupted while waiting for a backfill");
+    }
+    const bool over = BootClock::now() >= until_;
+    const auto snapshot = migrations_.target().snapshot();
+    if (!snapshot) {
+      if (over) return stop_waiting(ended, kExitDatabase, "plan_failed", snapshot.error().message);
+      context_.reporter.warn(snapshot.error().message);
+      static_cast<void>(migration::pause(kBackfillPollEvery, context_.quit));
+      continue;
+    }
+    const std::pair sizes(snapshot->applied.size(), snapshot->backfills.size());
+    const auto awaited = [&] {
+      return std::ranges::find_if(snapshot->backfills, [&](const migration::BackfillRecord& one) {
+        return same_id(one.step.id, plan->waiting.front().backfill);
+      });
+    };
+    if (!plan || sizes != planned_for || awaited() == snapshot->backfills.end()) {
+      auto made = migrations_.plan(*snapshot, flags);
+      if (!made) return stop_waiting(ended, plan_exit_code(made.error()), "plan_failed", made.error().message);
+      plan = std::move(*made);
+      planned_for = sizes;
+    }
+    if (!plan->steps.empty()) return true;
+    if (plan->waiting.empty()) {  // another party has applied them
+      name_incomplete(ended, *snapshot, flags);
+      return false;
+    }
+    // Without steps, the plan waits only for backfills of this snapshot.
+    const migration::BackfillRecord& backfill = *awaited();
+    const std::string text = waiting_text(*plan, backfill, flags);
+    if (backfill.state() == migration::BackfillState::kCancelled)
+      return stop_waiting(ended, kExitGate, "timeout", text);
+    if (over) {
+      return stop_waiting(ended, kExitGate, "timeout",
+                          text + "\nRerun this command when the backfill is complete, or raise --timeout");
+    }
+    const bool throttles = backfill.has_worker() && told == migration::BackfillState::kThrottled;
+    if ((told != backfill.state() && !throttles) || BootClock::now() >= tell_at) {
+      context_.reporter.say(text);
+      told = backfill.state();
+      tell_at = BootClock::now() + migration::kTellEveryMost;
+    }
+    context_.reporter.show(progress_bar(backfill));
+    static_cast<void>(migration::pause(kBackfillPollEvery, context_.quit));
+  }
+}
+
+}  // namespace syzygy::cli
