@@ -47,6 +47,8 @@ def generate_case(seed: int, number: int) -> Case:
     on_postgres = random.random() < 0.6
     table = generate_table(random, on_postgres)
     template, everyday = generate_statement(random, on_postgres)
+    if table.trap and random.random() < 0.5:
+        template = table.trap
     statement = template.format(table=table.name, key=table.key[-1])
     kills = [f"{random.choice(_KILL_POINTS)}:{random.randint(1, 4)}" for _ in range(random.choice((0, 1, 1, 2)))]
     runs = tuple(Run(kill_at, random.choice(_SESSION_SETTINGS) if on_postgres else {}) for kill_at in (*kills, ""))

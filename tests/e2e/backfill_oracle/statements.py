@@ -51,7 +51,7 @@ _UNUSUAL_ON_POSTGRES = (
 _UNUSUAL_ON_SQLITE = (
     "UPDATE OR IGNORE main.{table} SET n = n + 1 WHERE grp = 1;",
     "UPDATE {table} NOT INDEXED SET [n] = `n` + 1;",
-    "UPDATE {table} SET n = n + 1, _rowid_ = _rowid_ + 50 WHERE _rowid_ BETWEEN 0 AND 49;",
+    "UPDATE {table} SET n = n + 1, _rowid_ = _rowid_ + 100 WHERE _rowid_ BETWEEN -100 AND 100;",
     "UPDATE {table} SET n = n + 1 ORDER BY tag LIMIT 5;",
     "DELETE FROM {table} WHERE n > 0 ORDER BY tag LIMIT 5;",
 )

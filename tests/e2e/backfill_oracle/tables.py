@@ -21,6 +21,7 @@ class Table:
     description: str
     setup: str
     everyday: bool  # whether a backfill must accept it
+    trap: str = ""  # a statement (see statements.py) whose meaning batches would change on this table only
 
 
 @dataclass(frozen=True)
@@ -32,9 +33,11 @@ class _Shape:
     after_rows: str = ""
     everyday: bool = False
     key_is_null_sometimes: bool = False
+    trap: str = ""
 
 
 _WITH_KEY = "CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))"
+_ADD_RATE = "UPDATE {table} SET n = n + (SELECT rate FROM rates WHERE rate_grp = 0);"
 _BY_HASH = " PARTITION BY HASH ({key});"
 _PARTITIONS = "".join(f"CREATE TABLE p{n} PARTITION OF {{parent}} FOR VALUES WITH (MODULUS 2, REMAINDER {n});" for n in range(2))
 _COMMON_SHAPES = (
@@ -70,6 +73,27 @@ _POSTGRES_SHAPES = (
         _WITH_KEY + ";",
         "ALTER TABLE {table} ADD UNIQUE (tag), ADD parent int REFERENCES {table} (tag) ON DELETE SET NULL;"
         "UPDATE {table} SET parent = (SELECT max(tag) FROM {table} AS other WHERE other.tag < {table}.tag);",
+        trap="DELETE FROM {table} WHERE parent IS NOT NULL;",
+    ),
+    _Shape(
+        "cascade to another table",
+        _WITH_KEY + ";",
+        "ALTER TABLE {table} ADD UNIQUE (tag); CREATE TABLE reports (author int REFERENCES {table} (tag) ON DELETE CASCADE, reported int);"
+        "INSERT INTO reports SELECT tag, tag + 1 FROM {table};",
+        trap="DELETE FROM {table} WHERE tag IN (SELECT reported FROM reports);",
+    ),
+    _Shape(
+        "trigger that changes another table",
+        _WITH_KEY + ";",
+        "CREATE FUNCTION raise_rates() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE rates SET rate = rate + 1; RETURN NULL; END';"
+        "CREATE TRIGGER raise_rates AFTER UPDATE ON {table} FOR EACH ROW EXECUTE FUNCTION raise_rates();",
+        trap=_ADD_RATE,
+    ),
+    _Shape(
+        "volatile function",
+        _WITH_KEY
+        + "; CREATE FUNCTION next_rate() RETURNS int LANGUAGE sql AS 'UPDATE rates SET rate = rate + 1 WHERE rate_grp = 0 RETURNING rate';",
+        trap="UPDATE {table} SET n = n + (SELECT next_rate());",
     ),
 )
 _SQLITE_SHAPES = (
@@ -109,7 +133,7 @@ def generate_table(random: Random, on_postgres: bool) -> Table:
         f"CREATE FUNCTION total() RETURNS bigint STABLE LANGUAGE sql AS $$ SELECT sum(n) FROM {name} $$;" if on_postgres else "",
     ]
     description = f"{shape.name} ({', '.join(type.sql for type in types)})"
-    return Table(name, key, description, "\n".join(filter(None, setup)), everyday_shape and everyday_key)
+    return Table(name, key, description, "\n".join(filter(None, setup)), everyday_shape and everyday_key, shape.trap)
 
 
 def _row(random: Random, tag: int, types: list[KeyType], shape: _Shape) -> str:
