@@ -186,7 +186,7 @@ std::string evidence_text(const activity::Evidence& evidence) {
   std::string text;
   switch (evidence.kind) {
     case Kind::kCalled:
-      text = calls + who + " of a statement" + uses;
+      text = calls + who + (evidence.object.empty() ? "" : "; the statement uses " + evidence.object);
       break;
     case Kind::kRunning:
       text = "A statement" + uses + " is being run" + who;
@@ -202,7 +202,7 @@ std::string evidence_text(const activity::Evidence& evidence) {
       text = "pg_stat_statements cannot be read" + where + ". The output of migrate has the error";
       break;
     case Kind::kUnchecked:
-      text = calls + who + " of a statement whose use of the schema cannot be determined";
+      text = calls + who + "; the objects that the statement uses cannot be determined";
       break;
     case Kind::kOther:
       text = "Usage" + where + " cannot be determined. The output of migrate has the reason";
