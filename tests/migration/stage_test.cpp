@@ -23,7 +23,7 @@ using testing::Not;
 struct Read {
   Script script;
   std::vector<Statement> statements;
-  std::vector<Analysis> meanings;
+  std::vector<Analysis> analyses;
 };
 
 Read read(Dialect dialect, std::string text) {
