@@ -21,6 +21,7 @@ using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Not;
 using testing::StartsWith;
 
 constexpr Stage kPre = Stage::kPreDeploy;
@@ -250,6 +251,21 @@ TEST(OwnTransactions, AreKeptWholeAndCutBetween) {
               ElementsAre("TRANSACTION_CONTROL"));
   EXPECT_THAT(parts_of("BEGIN; ALTER TABLE users ADD a int, DROP email; COMMIT; ANALYZE users;"),
               ElementsAre("TRANSACTION_CONTROL"));
+}
+
+TEST(Backfill, IsPostDeployAndNotReportedAsUnbatched) {
+  const std::string update = "UPDATE users SET cents = 0 WHERE cents IS NULL;";
+  const std::string marked = "-- syzygy:backfill\n" + update;
+  EXPECT_EQ(stage_of(marked, with_data(kPre)), kPost);
+  EXPECT_EQ(stage_of("-- syzygy:stage pre_deploy\n" + marked), kPre);
+  EXPECT_THAT(findings_of(marked), IsEmpty());
+  EXPECT_THAT(parts_of(marked), IsEmpty());
+  const auto advice = [](const std::string& sql) {
+    return lint(directory("-- syzygy:stage post_deploy\n" + sql + "\n-- syzygy:down\n"), {false, true}, {}).findings;
+  };
+  const auto recommends = testing::Field(&Finding::safe, HasSubstr("-- syzygy:backfill\n"));
+  EXPECT_THAT(advice(update), Contains(testing::Field(&Finding::safe, HasSubstr(marked))));
+  EXPECT_THAT(advice("UPDATE users SET cents = 0 WHERE cents IS NULL RETURNING id;"), Not(Contains(recommends)));
 }
 
 TEST(NetEffect, OfATransactionRaisesNoAlarm) {

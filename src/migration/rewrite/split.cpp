@@ -901,6 +901,11 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a dump with COPY ... FROM stdin always runs as a whole";
     return result;
   }
+  if (migration.up.backfill) {
+    SplitResult result;
+    result.why_not = "a backfill already runs in batches";
+    return result;
+  }
   if (has_own_transactions(options.dialect, migration.up))
     return split_between_transactions(migration, before, options);
   return Splitter(migration, before, options).split();

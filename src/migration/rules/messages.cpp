@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/sql/batched_statement.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/lexer.h"
 
@@ -53,6 +54,16 @@ bool in_body(const Subject& subject) {
   Lexer lexer(subject.dialect, subject.statement().text);
   const auto word = lexer.next_visible();
   return subject.in_body || !word || !(word->is("CREATE") || word->is("ALTER"));
+}
+
+std::string as_backfill(const Subject& subject) {
+  const std::string& statement = subject.statement().text;
+  if (subject.in_body || !read_batched(subject.dialect, statement)) {
+    return "Rewrite it as a plain UPDATE that -- syzygy:backfill accepts, or run it for one range of the primary key "
+           "at "
+           "a time, each in a separate transaction.";
+  }
+  return "-- in a migration of its own, which then runs in batches\n-- syzygy:backfill\n" + statement + ";";
 }
 
 std::string concurrently_text(const Subject& subject) {

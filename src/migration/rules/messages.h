@@ -28,6 +28,11 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
 // The end of the clause that begins at `offset`: the next comma at the same depth, or the end of the statement.
 std::size_t clause_end(Dialect dialect, std::string_view statement, std::size_t offset);
 
+// Whether the migration has the backfill directive, so that its statement runs in batches.
+inline bool is_backfill(const Subject& subject) { return subject.script.backfill.has_value(); }
+// Advice to run the statement in batches: with the backfill directive if that accepts it, and otherwise by hand.
+std::string as_backfill(const Subject& subject);
+
 // Advice to build the index CONCURRENTLY before adding the constraint. `constraint` is UNIQUE or PRIMARY KEY.
 std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint);
 

@@ -4,9 +4,9 @@
 namespace syzygy {
 namespace {
 
-void check_update_everything(const Action& action, const Subject&, Report& report) {
-  if (action.kind != ActionKind::kUpdate || !action.whole_table) return;
-  report.add("updates every row of " + describe(action.object) + " in one statement");
+void check_update_everything(const Action& action, const Subject& subject, Report& report) {
+  if (action.kind != ActionKind::kUpdate || !action.whole_table || is_backfill(subject)) return;
+  report.add("updates every row of " + describe(action.object) + " in one statement", as_backfill(subject));
 }
 
 }  // namespace
@@ -28,6 +28,7 @@ UPDATE orders SET note = 'x';)sql",
     .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},
     .fires = {{.sql = "UPDATE orders SET note = 'x'"}},
     .silent = {{.sql = "UPDATE orders SET note = 'x' WHERE id < 10000"},
+               {.sql = "-- syzygy:backfill\nUPDATE orders SET note = 'x'"},
                {.sql = "CREATE TABLE parcels (id bigint); UPDATE parcels SET id = 1"}},
     .check = check_update_everything,
 };

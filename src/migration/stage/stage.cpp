@@ -153,6 +153,11 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
                          "given in the configuration" + (overridden->by.empty() ? "" : ", " + overridden->by)};
   }
 
+  if (script.backfill) {
+    return StageDecision{Stage::kPostDeploy, StageSource::kMarker,
+                         "the default for -- syzygy:backfill in " + script.path};
+  }
+
   const auto place_of = [&](const Spoken& one) {
     return place_in(statements[one.index], analyses[one.index].stopped_at);
   };
