@@ -2569,7 +2569,7 @@ components:
         rows:
           type: string
           format: uint64
-          description: "changed so far"
+          description: "processed so far"
         rowsPerSecond:
           type: number
           description: "recent rate; 0 unless it is running"

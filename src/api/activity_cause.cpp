@@ -76,12 +76,14 @@ std::string throttle_text(const activity::Backfill& backfill) {
   }
 }
 
-std::string rows_text(std::uint64_t rows) { return grouped_digits(rows) + (rows == 1 ? " row" : " rows"); }
+std::string rows_text(std::uint64_t rows) {
+  return grouped_digits(rows) + (rows == 1 ? " row" : " rows") + " processed";
+}
 
-// "37% done, 1,200,000 rows changed, 8,400 rows/s, about 12 min of work left."
+// "37% done, 1,200,000 rows processed, 8,400 rows/s, about 12 min of work left."
 std::string progress_text(const activity::Backfill& backfill) {
   std::string text = std::to_string(rounded(std::floor(backfill.percent))) + "% done";
-  if (backfill.rows > 0) text += ", " + rows_text(backfill.rows) + " changed";
+  if (backfill.rows > 0) text += ", " + rows_text(backfill.rows);
   if (backfill.rows_per_second > 0) text += ", " + reading_text(backfill.rows_per_second) + " rows/s";
   if (backfill.remaining) text += ", about " + rough_duration(*backfill.remaining) + " of work left";
   return text + ".";
@@ -134,7 +136,7 @@ Cause backfill_cause(const std::string& target, const Reported<activity::Backfil
       }
       break;
     case activity::State::kDone:
-      what = "is complete: " + rows_text(backfill.rows) + " changed";
+      what = backfill.rows == 0 ? "is complete" : "is complete: " + rows_text(backfill.rows);
       break;
     case activity::State::kCancelled:
       what = "was cancelled" + operator_text(backfill);

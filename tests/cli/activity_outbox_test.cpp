@@ -42,6 +42,15 @@ TEST(ActivityOutbox, ClosingQueuesTheBackfillAndEndsTheHold) {
   EXPECT_EQ(report.hold->evidence_omitted, 15U);
 }
 
+TEST(ActivityOutbox, AListSupersedesTheWorkersLastProgress) {
+  ActivityOutbox outbox;
+  outbox.put(backfill_in(State::kRunning));
+  outbox.put_all({backfill_in(State::kCancelled)});
+  outbox.close();
+  ASSERT_EQ(outbox.reports().size(), 1U);
+  EXPECT_EQ(outbox.reports()[0].backfills.at(0).state, State::kCancelled);
+}
+
 TEST(ActivityOutbox, AReleaseReplacesTheHold) {
   ActivityOutbox outbox;
   outbox.put(activity::Hold{.id = "0003"});

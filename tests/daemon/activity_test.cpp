@@ -41,8 +41,8 @@ std::string text_at(const api::ActivityRecord& record, Instant now) {
 
 TEST(Activity, ASilentWorkerLeavesItsBackfillQueued) {
   const auto record = api::with_report({}, of_backfill(State::kRunning), kStart);
-  EXPECT_EQ(text_at(record, kStart + 89s), "Backfill 0002 is running. 37% done, 1,200 rows changed, 84 rows/s.");
-  EXPECT_EQ(text_at(record, kStart + 90s), "Backfill 0002 has no worker. 37% done, 1,200 rows changed.");
+  EXPECT_EQ(text_at(record, kStart + 89s), "Backfill 0002 is running. 37% done, 1,200 rows processed, 84 rows/s.");
+  EXPECT_EQ(text_at(record, kStart + 90s), "Backfill 0002 has no worker. 37% done, 1,200 rows processed.");
   EXPECT_EQ(text_at(record, kStart + api::kActivityAgeMax), "");
   const auto entry = api::activity_at(record, kStart + 90s).backfills.at(0);
   EXPECT_EQ(api::backfill_cause("orders", entry, kStart + 14min).attention, api::Attention::kWaits);
@@ -61,7 +61,7 @@ TEST(Activity, AFinishedBackfillLingersAndDoesNotReturn) {
   activity::Report listing = of_backfill(State::kDone);
   listing.all_backfills = true;
   record = api::with_report(record, listing, kStart + 59min);
-  EXPECT_EQ(text_at(record, kStart + 59min), "Backfill 0002 is complete: 1,200 rows changed.");
+  EXPECT_EQ(text_at(record, kStart + 59min), "Backfill 0002 is complete: 1,200 rows processed.");
   EXPECT_TRUE(api::with_report(record, listing, kStart + 60min).empty());
 }
 
@@ -135,7 +135,7 @@ TEST(Activity, NumbersAreClampedSoThatTheRecordStaysReadable) {
   const auto record = api::decode_activity(api::encode_activity(api::with_report({}, report, kStart)));
   ASSERT_TRUE(record);
   EXPECT_EQ(text_at(*record, kStart),
-            "Backfill 0002 is running. 100% done, 1,200 rows changed. The worker cannot read replica lag; see its "
+            "Backfill 0002 is running. 100% done, 1,200 rows processed. The worker cannot read replica lag; see its "
             "output.");
 }
 

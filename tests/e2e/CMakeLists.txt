@@ -49,7 +49,7 @@ e2e_python(e2e_charts tests.e2e.test_charts SYZYGYD=$<TARGET_FILE:syzygyd> SYZYG
 e2e_python(e2e_grafana tests.e2e.test_grafana SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_oncall tests.e2e.test_oncall SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_teams tests.e2e.test_teams SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
-foreach(module activity row_data store_secrets database_secrets proxies)
+foreach(module activity activity_reporter row_data store_secrets database_secrets proxies)
   e2e_python(e2e_${module} tests.e2e.test_${module} SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 endforeach()
 foreach(module workload_export unused_for)

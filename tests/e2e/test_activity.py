@@ -74,7 +74,7 @@ class ActivityTest(unittest.TestCase):
         text = status("--target", "orders")
         for expected in (
             "Backfill 0002_fill is throttled: replica lag is 12 s (limit 2.5 s). "
-            "37% done, 1,200 rows changed, 8,400 rows/s, about 12 min of work left.",
+            "37% done, 1,200 rows processed, 8,400 rows/s, about 12 min of work left.",
             "Backfill 0004 has no worker.",
             f"syzygy backfill run --target orders --database URL --daemon {daemon.grpc}",
             "--unused-for holds 0003_drop_note: column orders.note is still in use.",

@@ -21,7 +21,7 @@ void ActivityOutbox::put(activity::Backfill backfill) {
 }
 
 void ActivityOutbox::put_all(std::vector<activity::Backfill> backfills) {
-  std::erase_if(backfills_, [](const auto& entry) { return !is_attended(entry.second.value); });
+  backfills_.clear();
   activity::Report report;
   for (const activity::Backfill& backfill : backfills) {
     if (!backfill.finished()) report.backfills.push_back(backfill);

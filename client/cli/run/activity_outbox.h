@@ -16,6 +16,7 @@ class ActivityOutbox {
  public:
   // A new backfill is dropped while activity::kBackfillsMax others are waiting to be sent.
   void put(activity::Backfill backfill);
+  // Supersedes the earlier values: the backfill of the last progress report may have ended since.
   void put_all(std::vector<activity::Backfill> backfills);
   void put(activity::Hold hold);
   void release_hold();

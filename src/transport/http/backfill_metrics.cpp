@@ -24,7 +24,7 @@ class BackfillMetrics final : public prometheus::Collectable {
     };
     auto state = family("syzygy_backfill_state", "1 for the backfill's current state.");
     auto progress = family("syzygy_backfill_progress_ratio", "Estimated progress, from 0 to 1.");
-    auto rows = family("syzygy_backfill_rows", "Rows changed so far.");
+    auto rows = family("syzygy_backfill_rows", "Rows processed so far.");
     auto rate = family("syzygy_backfill_rows_per_second", "Recent rate; 0 unless the backfill is running.");
     auto remaining = family("syzygy_backfill_remaining_seconds", "Estimated working time that is left.");
     auto throttled = family("syzygy_backfill_throttled", "1 for the signal that makes the worker wait.");

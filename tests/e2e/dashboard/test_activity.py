@@ -24,12 +24,12 @@ class Activity(DashboardCase):
         wal = {"throttle": "THROTTLE_WAL_RATE", "throttleValue": 48 << 20, "throttleLimit": 20 << 20}
         for state, more, text, group in (
             ("QUEUED", {}, "syzygy backfill run --target orders", "WAITS"),
-            ("RUNNING", working, "37% done, 1,200,000 rows changed, 8,400 rows/s, about 2 h 5 min of work left", "WORKS"),
+            ("RUNNING", working, "37% done, 1,200,000 rows processed, 8,400 rows/s, about 2 h 5 min of work left", "WORKS"),
             ("RUNNING", {**wal, "unreadable": ["THROTTLE_REPLICA_LAG"]}, "the WAL rate is 48 MB/s (limit 20 MB/s)", "WAITS"),
             ("PAUSED", {"actor": "dba", "reason": HOSTILE}, f"was paused by dba: {HOSTILE}", "WAITS"),
             ("FAILED", {"reason": "division by zero"}, "failed: division by zero", "NEEDS_SOMEBODY"),
             ("CANCELLED", {"actor": "dba", "reason": "wrong formula"}, "was cancelled by dba: wrong formula", "QUIET"),
-            ("DONE", {}, "is complete: 1,200,000 rows changed", "QUIET"),
+            ("DONE", {}, "is complete: 1,200,000 rows processed", "QUIET"),
         ):
             self.report("orders", backfills=[{**common, "state": f"STATE_{state}", **more}])
             show.wait_text('[data-backfill="0042"]', text)
