@@ -85,6 +85,7 @@ endforeach()
 e2e_python(e2e_split_oracle tests.e2e.test_split_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_backfill_oracle tests.e2e.test_backfill_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_applier_production tests.e2e.test_applier_production SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
+e2e_python(e2e_backfill tests.e2e.test_backfill SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 e2e_python(e2e_fault_oracle tests.e2e.test_fault_oracle SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>)
 # What docs/comparison.md says of others, and of us beside them (./dev compare): a leg of its own. Of us e2e_django_rounds says it every day.
 add_test(NAME compare WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
