@@ -33,13 +33,20 @@ struct TableFacts {
   bool refers_to_itself = false;       // by a foreign key, directly or through cascading deletes
   // The columns that a constraint compares between rows only when the statement or transaction ends.
   std::set<std::string> checked_late = {};
+  std::set<std::string> cascades_to = {};  // the tables that the statement may change through foreign key actions
 };
 
 // A relation or function that a statement refers to.
 struct Definition {
+  enum class Kind : std::uint8_t {
+    kTarget,    // it has rows of the table that the statement changes
+    kRelation,  // any other
+    kFunction,
+    kVolatileFunction,
+  };
   std::string name;
-  bool is_target = false;  // it has rows of the table that the statement changes
-  std::string code = {};   // of a view or function
+  Kind kind = Kind::kRelation;
+  std::string code = {};  // of a view or function
 };
 
 struct ReplicaLag {

@@ -133,7 +133,9 @@ class OnPostgres(BackfillTest):
         self.prepare(
             orders(5)
             + """CREATE TABLE heap (n integer); CREATE TABLE nullable (k integer UNIQUE, n integer);
-                CREATE VIEW inner_view AS SELECT max(n) AS top FROM orders; CREATE VIEW outer_view AS SELECT top FROM inner_view;"""
+                CREATE VIEW inner_view AS SELECT max(n) AS top FROM orders; CREATE VIEW outer_view AS SELECT top FROM inner_view;
+                CREATE TABLE reports (author integer REFERENCES orders ON DELETE CASCADE, reported integer);
+                CREATE VIEW some_reports AS SELECT reported FROM reports LIMIT 3;"""
         )
         self.refused("UPDATE heap SET n = 1;", "heap has no usable key")
         self.refused("UPDATE nullable SET n = 1;", "nullable has no usable key")
@@ -141,6 +143,11 @@ class OnPostgres(BackfillTest):
         self.refused(COUNT, "(price) is not a usable key", marker="by=price")
         self.refused("UPDATE orders SET n = 1 + (SELECT top FROM outer_view);", "uses orders through a view")
         self.refused("UPDATE outer_view SET top = 1;", "is not a table")
+        self.refused("UPDATE orders SET n = 1 WHERE id IN (SELECT reported FROM some_reports);", "some_reports has LIMIT")
+        if not self.on_postgres:
+            self.refused("UPDATE orders SET n = 1, rowid = rowid + 50;", "it sets the key column id")
+            self.at.database += "?_foreign_keys=on"
+        self.refused("DELETE FROM orders WHERE id IN (SELECT reported FROM reports);", "its triggers or foreign keys change")
         self.assertEqual((self.counts(), self.status()), ([0], {}))
 
     def test_a_hotfix_ships_while_a_background_backfill_runs(self) -> None:
@@ -342,6 +349,10 @@ class OnlyOnPostgres(BackfillTest):
             CREATE TRIGGER moves BEFORE UPDATE ON moved FOR EACH ROW EXECUTE FUNCTION move();
             CREATE TABLE parts {table} PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT;
             CREATE FUNCTION top() RETURNS int LANGUAGE sql AS 'SELECT max(n) FROM public.orders';
+            CREATE FUNCTION batch() RETURNS int LANGUAGE sql AS 'SELECT 1';
+            CREATE TABLE logged {table}; CREATE TABLE log (n int);
+            CREATE FUNCTION log() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO log VALUES (1); RETURN NULL; END $$;
+            CREATE TRIGGER logs AFTER UPDATE ON logged FOR EACH ROW EXECUTE FUNCTION log();
             CREATE VIEW recent AS SELECT now() AS at;"""
         )
         self.refused("UPDATE parent SET n = 1;", "other tables inherit from parent")
@@ -352,6 +363,8 @@ class OnlyOnPostgres(BackfillTest):
         self.refused("UPDATE moved SET n = 1;", "the trigger moves sets the key column id")
         self.refused("UPDATE part SET n = (SELECT max(n) FROM parts);", "also uses parts")
         self.refused("UPDATE orders SET n = top() + 1;", "uses orders through a view or function")
+        self.refused("UPDATE orders SET n = (SELECT batch());", "the volatile function batch()")
+        self.refused("UPDATE logged SET n = (SELECT count(*) FROM log);", "its triggers or foreign keys change")
         self.refused("UPDATE orders SET n = 1 FROM recent;", "recent uses now()")
 
     def test_a_key_that_a_trigger_changes_unseen_fails_the_batch(self) -> None:

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "db/quote.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -46,6 +48,11 @@ std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect,
       set_by.emplace(column, "the trigger " + trigger.name);
     }
   }
+  // An INTEGER PRIMARY KEY has three more names.
+  for (const char* alias : {"rowid", "_rowid_", "oid"}) {
+    if (dialect != Dialect::kSqlite || !set_by.contains(alias) || table.keys.empty()) continue;
+    set_by.emplace(table.keys.front().front(), set_by.at(alias));
+  }
   std::string changed;
   for (const std::vector<std::string>& key : table.keys) {
     if (!wanted.empty() && key != wanted) continue;
@@ -61,6 +68,47 @@ std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect,
       ". Batches need an ascending primary key or unique index without NULLs, expressions, generated or "
       "floating-point columns. " +
       kAddKey);
+}
+
+DefinitionCheck::DefinitionCheck(Dialect dialect, const BatchedStatement& statement, const TableFacts& table)
+    : dialect_(dialect), side_effects_(table.cascades_to), called_once_(statement.references.subquery_functions) {
+  for (const TableFacts::Trigger& trigger : table.triggers) {
+    const SqlReferences references = references_of(dialect, trigger.code);
+    for (const ObjectName& changed : references.changed) side_effects_.insert(changed.name);
+  }
+  follow(statement.references);
+}
+
+void DefinitionCheck::follow(const SqlReferences& references) {
+  for (const ObjectName& relation : references.read) {
+    if (seen_.insert(quoted_name(relation)).second) next_.relations.push_back(relation);
+  }
+  for (const std::string& function : references.functions) {
+    if (seen_.insert(function + "()").second) next_.functions.push_back(function);
+  }
+}
+
+std::string DefinitionCheck::why_not(const Definition& definition, bool indirect) {
+  using Kind = Definition::Kind;
+  const bool is_relation = definition.kind == Kind::kTarget || definition.kind == Kind::kRelation;
+  const std::string name = definition.name + (is_relation ? "" : "()");
+  if (definition.kind == Kind::kTarget || (is_relation && side_effects_.contains(name))) {
+    return "it also uses " + name + (indirect ? " through a view or function" : "") +
+           (definition.kind == Kind::kTarget ? "" : ", which its triggers or foreign keys change") +
+           ", so each batch would see the changes of the earlier ones. Copy what it reads to another table in an "
+           "earlier migration";
+  }
+  if (definition.kind == Kind::kVolatileFunction && called_once_.contains(definition.name)) {
+    return "a subquery " + unrepeatable_text("the volatile function " + name) + ", or declare the function STABLE";
+  }
+  // A view is a subquery of the statement.
+  SqlReferences inner = references_of(dialect_, is_relation ? "(" + definition.code : definition.code);
+  if (!inner.clock.empty()) return name + " " + uses_clock_text(dialect_, inner.clock);
+  if (is_relation && !inner.unrepeatable.empty()) return name + " " + unrepeatable_text(inner.unrepeatable);
+  if (is_relation) called_once_.merge(inner.subquery_functions);
+  inner.read.insert(inner.read.end(), inner.changed.begin(), inner.changed.end());
+  follow(inner);
+  return "";
 }
 
 }  // namespace syzygy::migration

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <expected>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "db/backfilling.h"
@@ -16,5 +18,30 @@ namespace syzygy::migration {
 std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect, const BatchedStatement& statement,
                                                                 const TableFacts& table,
                                                                 const std::vector<std::string>& wanted);
+
+// Examines the relations and functions that a statement uses, and those that they use in turn, each once.
+class DefinitionCheck {
+ public:
+  DefinitionCheck(Dialect dialect, const BatchedStatement& statement, const TableFacts& table);
+
+  struct Names {
+    std::vector<ObjectName> relations;
+    std::vector<std::string> functions;
+  };
+  [[nodiscard]] bool is_done() const { return next_.relations.empty() && next_.functions.empty(); }
+  // Those whose definitions are needed next.
+  Names take_names() { return std::exchange(next_, {}); }
+  // Why it rules out batches, and what to do; empty if it does not. `indirect`: the statement does not name it.
+  std::string why_not(const Definition& definition, bool indirect);
+
+ private:
+  void follow(const SqlReferences& references);
+
+  Dialect dialect_;
+  std::set<std::string> side_effects_;  // the tables that triggers and foreign keys change
+  std::set<std::string> called_once_;   // the functions that a subquery may call once for the whole statement
+  std::set<std::string> seen_;
+  Names next_;
+};
 
 }  // namespace syzygy::migration

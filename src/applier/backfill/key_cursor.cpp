@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "applier/backfill/key_choice.h"
@@ -45,31 +44,17 @@ Sql<KeyValues> read_key(Backfilling& db, const BatchedStatement& statement, cons
 }
 
 // Follows the views and functions that the statement uses. Returns why one of them rules out batches, or "".
-Sql<std::string> check_definitions(Backfilling& db, const std::string& settings, const BatchedStatement& statement) {
-  std::vector<ObjectName> relations = statement.references.read;
-  std::vector<std::string> functions(statement.references.functions.begin(), statement.references.functions.end());
-  std::set<std::string> seen;
-  for (int depth = 0; !relations.empty() || !functions.empty(); ++depth) {
+Sql<std::string> check_definitions(Backfilling& db, const std::string& settings, const BatchedStatement& statement,
+                                   const TableFacts& table) {
+  DefinitionCheck check(db.dialect(), statement, table);
+  for (int depth = 0; !check.is_done(); ++depth) {
     if (depth == kDefinitionDepthMax)
       return "its views and functions are nested too deeply to check. Remove the marker";
-    const auto definitions =
-        db.look_up(settings, statement, std::exchange(relations, {}), std::exchange(functions, {}));
+    const DefinitionCheck::Names names = check.take_names();
+    const auto definitions = db.look_up(settings, statement, names.relations, names.functions);
     if (!definitions) return std::unexpected(definitions.error());
     for (const Definition& definition : *definitions) {
-      if (definition.is_target) {
-        return "it also uses " + definition.name + (depth > 0 ? " through a view or function" : "") +
-               ", so each batch would see the changes of the earlier ones. Copy what it reads to another table in an "
-               "earlier migration";
-      }
-      SqlReferences inner = references_of(db.dialect(), definition.code);
-      if (!inner.clock.empty()) return definition.name + " " + uses_clock_text(db.dialect(), inner.clock);
-      inner.read.insert(inner.read.end(), inner.changed.begin(), inner.changed.end());
-      for (const ObjectName& relation : inner.read) {
-        if (seen.insert(quoted_name(relation)).second) relations.push_back(relation);
-      }
-      for (const std::string& function : inner.functions) {
-        if (seen.insert(function + "()").second) functions.push_back(function);
-      }
+      if (std::string why = check.why_not(definition, depth > 0); !why.empty()) return why;
     }
   }
   return std::string();
@@ -149,7 +134,7 @@ Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, co
   if (!facts) return std::unexpected(facts.error());
   auto key = choose_key(db.dialect(), statement, *facts, wanted);
   if (!key) return Inspected{std::unexpect, std::move(key.error())};
-  auto why = check_definitions(db, settings, statement);
+  auto why = check_definitions(db, settings, statement, *facts);
   if (!why) return std::unexpected(why.error());
   if (!why->empty()) return Inspected{std::unexpect, std::move(*why)};
   // A background backfill should not be the first to find a misspelled column or a missing privilege.

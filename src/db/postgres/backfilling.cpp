@@ -62,8 +62,18 @@ order by 1)";
 constexpr const char* kRefersToItselfQuery = R"(,
   deleted (id) as (select id from family
     union select conrelid from pg_catalog.pg_constraint join deleted on confrelid = id where confdeltype = 'c')
-select from pg_catalog.pg_constraint
+select 1 from pg_catalog.pg_constraint
 where confrelid in (select id from deleted) and conrelid in (select id from family) limit 1)";
+
+// Each referenced column, with the tables that CASCADE, SET NULL and SET DEFAULT can reach from it. $2: on DELETE.
+constexpr const char* kCascadesQuery = R"(,
+  reached (origin, id) as (
+    select attname, conrelid from pg_catalog.pg_constraint
+      join pg_catalog.pg_attribute on attrelid = confrelid and attnum = any (confkey)
+      where confrelid in (select id from family) and case when $2 then confdeltype else confupdtype end in ('c', 'n', 'd')
+    union select origin, conrelid from pg_catalog.pg_constraint join reached on confrelid = id
+      where confdeltype in ('c', 'n', 'd') or confupdtype in ('c', 'n', 'd'))
+select origin, relname from reached join pg_catalog.pg_class c on c.oid = id)";
 
 constexpr const char* kCheckedLateQuery = R"(
 select attname from pg_catalog.pg_constraint join pg_catalog.pg_attribute on case
@@ -76,9 +86,9 @@ select c.oid in (select id from family), case when relkind = 'v' then pg_catalog
 from pg_catalog.pg_class c where c.oid = pg_catalog.to_regclass($2))";
 
 constexpr const char* kFunctionQuery = R"(
-select false, coalesce(nullif(prosrc, ''), pg_catalog.pg_get_functiondef(p.oid))
-from pg_catalog.pg_proc p join pg_catalog.pg_language l on l.oid = prolang
-where proname = $1 and lanname in ('sql', 'plpgsql') and pronamespace <> 'pg_catalog'::pg_catalog.regnamespace)";
+select provolatile = 'v', case when lanname in ('sql', 'plpgsql') and pronamespace <> 'pg_catalog'::pg_catalog.regnamespace
+  then coalesce(nullif(prosrc, ''), pg_catalog.pg_get_functiondef(p.oid)) end
+from pg_catalog.pg_proc p join pg_catalog.pg_language l on l.oid = prolang where proname = $1)";
 
 // A role without pg_read_all_stats sees a row of NULLs for each standby. A standby that has caught up shows its last
 // lag for a while, and one that is still catching up shows none.
@@ -143,11 +153,13 @@ Sql<void> PostgresBackfilling::apply_settings(const std::string& settings, bool 
 
 Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings, const BatchedStatement& statement) {
   const std::string table = quoted_name(statement.table);
-  const auto all = read_all(settings, {{kTableQuery, {table, statement.deletes ? "4" : "2"}},
-                                       {kKeysQuery, {table}},
-                                       {kTriggersQuery, {table, statement.deletes ? "8" : "16"}},
-                                       {std::string(kWithFamily) + kRefersToItselfQuery, {table}},
-                                       {std::string(kWithFamily) + kCheckedLateQuery, {table}}});
+  const auto all =
+      read_all(settings, {{kTableQuery, {table, statement.deletes ? "4" : "2"}},
+                          {kKeysQuery, {table}},
+                          {kTriggersQuery, {table, statement.deletes ? "8" : "16"}},
+                          {std::string(kWithFamily) + kRefersToItselfQuery, {table}},
+                          {std::string(kWithFamily) + kCheckedLateQuery, {table}},
+                          {std::string(kWithFamily) + kCascadesQuery, {table, statement.deletes ? "true" : "false"}}});
   if (!all) return std::unexpected(all.error());
   using Obstacle = TableFacts::Obstacle;
   const Row& about = (*all)[0].front();
@@ -163,6 +175,9 @@ Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
   }
   facts.refers_to_itself = !(*all)[3].empty();
   for (const Row& row : (*all)[4]) facts.checked_late.insert(row[0]);
+  for (const Row& row : (*all)[5]) {
+    if (statement.deletes || statement.assigned.contains(row[0])) facts.cascades_to.insert(row[1]);
+  }
   return facts;
 }
 
@@ -179,13 +194,18 @@ Sql<std::vector<Definition>> PostgresBackfilling::look_up(const std::string& set
   }
   for (const std::string& function : functions) {
     queries.push_back({kFunctionQuery, {function}});
-    names.push_back(function + "()");
+    names.push_back(function);
   }
   const auto all = read_all(settings, std::move(queries));
   if (!all) return std::unexpected(all.error());
   std::vector<Definition> definitions;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    for (const Row& row : (*all)[i]) definitions.push_back({names[i], row[0] == "t", row[1]});
+    using Kind = Definition::Kind;
+    for (const Row& row : (*all)[i]) {
+      const Kind kind = i < relations.size() ? (row[0] == "t" ? Kind::kTarget : Kind::kRelation)
+                                             : (row[0] == "t" ? Kind::kVolatileFunction : Kind::kFunction);
+      definitions.push_back({names[i], kind, row[1]});
+    }
   }
   return definitions;
 }

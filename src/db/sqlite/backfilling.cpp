@@ -1,5 +1,6 @@
 #include "db/sqlite/backfilling.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <map>
 #include <utility>
@@ -22,6 +23,18 @@ constexpr const char* kReferencedQuery =
     "select lower(c.name) from pragma_foreign_key_list($1) f join pragma_table_info($1) c "
     "on coalesce(c.name = f.\"to\" collate nocase, c.pk > 0) "
     "where f.\"table\" = $1 collate nocase and (select foreign_keys from pragma_foreign_keys)";
+
+// Each referenced column ('' for the primary key), with the tables that foreign key actions can reach from it. $2 is
+// the verb.
+constexpr const char* kSqliteCascadesQuery =
+    "with recursive refers (child, parent, origin, on_delete, on_update) as (select lower(m.name), lower(f.\"table\"), "
+    "lower(coalesce(f.\"to\", '')), f.on_delete not in ('NO ACTION', 'RESTRICT'), "
+    "f.on_update not in ('NO ACTION', 'RESTRICT') from sqlite_master m join pragma_foreign_key_list(m.name) f "
+    "where m.type = 'table' and (select foreign_keys from pragma_foreign_keys)), "
+    "reached (origin, name) as (select origin, child from refers "
+    "where parent = $1 and case $2 when 'delete' then on_delete else on_update end "
+    "union select reached.origin, child from refers join reached on parent = name where on_delete or on_update) "
+    "select origin, name from reached";
 
 // The verb of CREATE TRIGGER is the first one in its text.
 void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
@@ -47,7 +60,8 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const Batc
        {"select lower(name) from pragma_table_info($1) where pk > 0 order by pk", {table}},
        {kUniqueIndexesQuery, {table}},
        {"select name, sql from sqlite_master where type = 'trigger' and tbl_name = $1 collate nocase", {table}},
-       {kReferencedQuery, {table}}});
+       {kReferencedQuery, {table}},
+       {kSqliteCascadesQuery, {table, statement.deletes ? "delete" : "update"}}});
   if (!all) return std::unexpected(all.error());
   TableFacts facts;
   if ((*all)[1].empty()) facts.obstacle = TableFacts::Obstacle::kNotATable;
@@ -58,6 +72,11 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const Batc
   for (const Row& row : (*all)[2]) {
     primary.push_back(row[0]);
     with_null += (with_null.empty() ? "" : " or ") + quoted_identifier(row[0]) + " is null";
+  }
+  const auto is_set = [&](const std::string& column) { return statement.assigned.contains(column); };
+  for (const Row& row : (*all)[6]) {
+    const bool changes = row[0].empty() ? std::ranges::any_of(primary, is_set) : is_set(row[0]);
+    if (statement.deletes || changes) facts.cascades_to.insert(row[1]);
   }
   if (!primary.empty()) {
     const auto nulls = db_.query("select 1 from " + statement.table_sql + " where " + with_null + " limit 1");
@@ -85,7 +104,8 @@ Sql<std::vector<Definition>> SqliteBackfilling::look_up(const std::string&, cons
     const auto view =
         db_.query("select sql from sqlite_master where type = 'view' and name = $1 collate nocase", {relation.name});
     if (!view) return std::unexpected(view.error());
-    definitions.push_back({relation.name, relation.name == statement.table.name, view->empty() ? "" : (*view)[0][0]});
+    const auto kind = relation.name == statement.table.name ? Definition::Kind::kTarget : Definition::Kind::kRelation;
+    definitions.push_back({relation.name, kind, view->empty() ? "" : (*view)[0][0]});
   }
   return definitions;
 }

@@ -65,7 +65,9 @@ class BackfillUse {
       const auto used = [&](const std::string& column) { return uses_column(column); };
       const bool adds_or_removes =
           action.kind == ActionKind::kInsert || (action.kind == ActionKind::kDelete && !is_target(action.object));
-      if (adds_or_removes || std::ranges::any_of(columns_set_by(dialect, statement, action.object.name), used)) {
+      const bool may_set_key = key_.empty() && action.kind == ActionKind::kUpdate && is_target(action.object);
+      if (adds_or_removes || may_set_key ||
+          std::ranges::any_of(columns_set_by(dialect, statement, action.object.name), used)) {
         return "it changes rows of " + legible(action.object.name);
       }
     }

@@ -84,6 +84,10 @@ std::string uses_clock_text(Dialect dialect, std::string_view clock) {
       dialect == Dialect::kPostgres ? ", or clock_timestamp() for the time at which each row is reached" : "");
 }
 
+std::string unrepeatable_text(std::string_view what) {
+  return fmt::format("has {}, so each batch could get another result from it. Make it deterministic", what);
+}
+
 std::expected<BatchedStatement, std::string> read_batched(Dialect dialect, std::string_view statement) {
   const TokenList tokens(dialect, statement);
   BatchedStatement batched;
@@ -99,10 +103,7 @@ std::expected<BatchedStatement, std::string> read_batched(Dialect dialect, std::
                       "reads to another table in an earlier migration");
   }
   if (!references.clock.empty()) return NotBatched("it " + uses_clock_text(dialect, references.clock));
-  if (!references.unrepeatable.empty()) {
-    return NotBatched("a subquery has " + references.unrepeatable +
-                      ", so each batch could get another result from it. Make the subquery deterministic");
-  }
+  if (!references.unrepeatable.empty()) return NotBatched("a subquery " + unrepeatable_text(references.unrepeatable));
   return batched;
 }
 

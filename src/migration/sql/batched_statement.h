@@ -36,6 +36,8 @@ std::expected<BatchedStatement, std::string> read_batched(Dialect dialect, std::
 
 // The reason and the advice for a statement that depends on SqlReferences::clock; for example "uses now(), which ...".
 std::string uses_clock_text(Dialect dialect, std::string_view clock);
+// The same for SqlReferences::unrepeatable: "has random(), so ...".
+std::string unrepeatable_text(std::string_view what);
 
 // The values of a key's columns, each an SQL literal. They are row data, and must not be logged.
 using KeyValues = std::vector<std::string>;

@@ -108,6 +108,7 @@ class ReferenceScanner {
 
   void note_call(const std::string& function, bool in_subquery) {
     found_.functions.insert(function);
+    if (in_subquery) found_.subquery_functions.insert(function);
     const bool without_arguments = tokens_[at_ + 2].kind == LexemeKind::kClose;
     if (is_among(kClockFunctions, function) || (without_arguments && is_among(kSqliteDateFunctions, function))) {
       keep_first(found_.clock, function + "()");

@@ -15,13 +15,14 @@ namespace syzygy {
 
 // Names are as name_of() gives them.
 struct SqlReferences {
-  std::vector<ObjectName> read;     // the relations in FROM, JOIN and USING
-  std::vector<ObjectName> changed;  // the targets of UPDATE, DELETE and INSERT
-  std::set<std::string> functions;  // without their schemas
-  std::set<std::string> words;      // the other names, which include every column
-  bool all_columns = false;         // SELECT * or t.*
-  std::string clock;                // the first value that is fixed for one statement, such as "now()"; empty: none
-  std::string unrepeatable;         // what lets a subquery give another result each time, such as "random()"
+  std::vector<ObjectName> read;              // the relations in FROM, JOIN and USING
+  std::vector<ObjectName> changed;           // the targets of UPDATE, DELETE and INSERT
+  std::set<std::string> functions;           // without their schemas
+  std::set<std::string> subquery_functions;  // those of them that a subquery or a FROM list calls
+  std::set<std::string> words;               // the other names, which include every column
+  bool all_columns = false;                  // SELECT * or t.*
+  std::string clock;         // the first value that is fixed for one statement, such as "now()"; empty: none
+  std::string unrepeatable;  // what lets a subquery give another result each time, such as "random()"
 };
 SqlReferences references_of(Dialect dialect, std::string_view sql);
 
