@@ -52,7 +52,7 @@ _PRISMA = (
 )
 _SUPABASE = ("supabase@3.5.0",)
 _ATLAS = ("atlasgo=1.1.0",)
-_JAVA = ("openjdk=21", "maven=3.9")
+_MAVEN_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
 _FLYWAY = ("org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.7")
 _HELM = GoProgram("helm.sh/helm/v4/cmd/helm@v4.2.4")
 _PGROLL = GoProgram("github.com/xataio/pgroll@v0.14.0", cgo=True, optimized=True)
@@ -96,20 +96,17 @@ def atlas() -> str:
 
 
 def flyway() -> list[str]:
-    """A java command with Flyway on its class path. Needs micromamba."""
+    """A java command with Flyway on its class path. Needs the system's Maven and JDK."""
 
     def install(directory: Path) -> None:
-        _conda_install(_JAVA, directory)
         dependency = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
         (directory / "pom.xml").write_text(
             "<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>test</artifactId><version>1</version>"
             f"<dependencies>{''.join(dependency.format(*pin.split(':')) for pin in _FLYWAY)}</dependencies></project>"
         )
-        copy = ["--quiet", "--file", str(directory), "dependency:copy-dependencies", "-DoutputDirectory=jars"]
-        _run([directory / "env" / "bin" / "mvn", *copy], {"JAVA_HOME": str(directory / "env" / "lib" / "jvm")})
+        _run(["mvn", "--quiet", "--file", directory, _MAVEN_COPY, "-DoutputDirectory=jars"], {})
 
-    directory = _cached("flyway", (_JAVA, _FLYWAY), install)
-    return [str(directory / "env" / "bin" / "java"), "-XX:TieredStopAtLevel=1", "--class-path", f"{directory}/jars/*"]
+    return ["java", "-XX:TieredStopAtLevel=1", "--class-path", f"{_cached('flyway', _FLYWAY, install)}/jars/*"]
 
 
 def helm() -> str:
@@ -196,7 +193,7 @@ def _run(command: list[str | Path], environment: dict[str, str]) -> None:
     done = subprocess.run(command, env={**inherited, **environment}, capture_output=True, text=True)
     if done.returncode != 0:
         raise InstallError(
-            f"could not install a test tool: {' '.join(map(str, command))}\n{done.stderr.rstrip()}\n"
+            f"could not install a test tool: {' '.join(map(str, command))}\n{(done.stderr or done.stdout).rstrip()}\n"
             "hint: check that its package registry is reachable, then rerun the command."
         )
 
