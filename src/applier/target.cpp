@@ -139,6 +139,8 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
   const std::string recorded = legible(snapshot.other_schema->recorded);
   const std::string current = legible(snapshot.other_schema->current);
   if (const std::string& ours = snapshot.other_schema->outlived_in; !ours.empty()) {
+    // A kept table in a schema of its own has survived too, and would be offered for adoption.
+    const auto kept = std::ranges::find_if(snapshot.foreign, &ForeignHistory::kept);
     return Error{ErrorCode::kFailedPrecondition,
                  "SCHEMA_EMPTIED",
                  "The history of application " + options.application + " in " + place +
@@ -146,7 +148,7 @@ std::optional<Error> refuses_other_schema(const std::string& place, const Target
                      " are gone. Nothing was applied. If the tables have moved, put their schema first in search_path. "
                      "If they were dropped by mistake, restore them. To start again from the first migration, delete "
                      "the history, for every application in this database, with: DROP SCHEMA " +
-                     ours + " CASCADE;",
+                     ours + " CASCADE;" + (kept == snapshot.foreign.end() ? "" : " DROP TABLE " + kept->table + ";"),
                  {{"recorded", recorded}},
                  std::nullopt};
   }

@@ -65,11 +65,15 @@ class RecordedVersions {
 
   [[nodiscard]] bool applied(const KnownStep& step) const {
     if (step.repeatable) return repeatables_.contains({step.script, step.checksum});
-    std::string_view version = step.id.value;
-    if (version.ends_with(kBaselineSuffix)) version.remove_suffix(kBaselineSuffix.size());
-    if (!theirs_.baseline.empty() && compare_versions(version, theirs_.baseline, step.text_order) <= 0) return true;
+    if (in_baseline(step)) return true;
     if (theirs_.cumulative) return !highest_.empty() && compare_ids(step.id.value, highest_) <= 0;
     return keys_.contains(step_key(step.id));
+  }
+
+  [[nodiscard]] bool in_baseline(const KnownStep& step) const {
+    std::string_view version = step.id.value;
+    if (version.ends_with(kBaselineSuffix)) version.remove_suffix(kBaselineSuffix.size());
+    return !theirs_.baseline.empty() && compare_versions(version, theirs_.baseline, step.text_order) <= 0;
   }
 
  private:
@@ -245,7 +249,10 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
   const RecordedVersions recorded(kept, directory);
   const ForeignTool* tool = foreign_tool(kept.tool);
   const bool reverts = tool == nullptr || tool->reverts;
+  // A database that Syzygy began with Flyway's B3__ has no rows for the migrations that it replaces.
+  const bool began_here = ours.contains(step_key(StepId{kept.baseline + std::string(kBaselineSuffix)}));
   for (const KnownStep& step : directory) {
+    if (began_here && recorded.in_baseline(step)) continue;
     const bool theirs = recorded.applied(step);
     const bool here = ours.contains(step_key(step.id));
     if (theirs && !here) drift.applied.push_back(step);

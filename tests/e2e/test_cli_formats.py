@@ -86,6 +86,26 @@ class Formats(CliTest):
         self.assertEqual(self.sql(site, "TABLE trail"), ["maz"])
         self.assertEqual(self.sql(site, "SELECT count(DISTINCT migration_name) FROM _prisma_migrations"), [4])
 
+    def test_lint_and_split_know_which_migration_of_a_number_is_applied(self) -> None:
+        mixed = "ALTER TABLE t ADD {} int; ALTER TABLE t DROP {};"
+        site = self.project({"1_t/migration.sql": "CREATE TABLE t (x int, y int);", "2_m/migration.sql": mixed.format("m", "x")})
+        self.migrated(site)
+        self.put(site, {"2_a/migration.sql": mixed.format("a", "y")})
+        linted = syzygy("lint", "--dir", site.dir, "--database", site.database)
+        self.assertIn("2_a/migration.sql", linted.out)
+        self.assertNotIn("2_m/migration.sql", linted.out)
+        self.assertIn("already applied", syzygy("split", f"{site.dir}/2_m/migration.sql", "--database", site.database).err)
+
+    def test_the_advice_after_a_reset_covers_a_table_in_its_own_schema(self) -> None:
+        journal = json.dumps({"entries": [{"idx": 0, "when": 1, "tag": "0000_a"}]})
+        site = self.project({"0000_a.sql": "CREATE TABLE a ();", "meta/_journal.json": journal})
+        local = ("migrate", "--local", "--dir", site.dir, "--database", site.database)
+        self.assertEqual(syzygy(*local).code, 0)
+        self.sql(site, "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        self.sql(site, syzygy(*local).err.split("with: ")[1].splitlines()[0])
+        self.assertEqual(syzygy(*local).code, 0)
+        self.assertEqual(self.tables(site), ["a"])
+
     def test_prisma_creates_the_schema_of_its_url(self) -> None:
         site = self.project({"migration_lock.toml": "", "init/migration.sql": "CREATE TABLE carts (id int);"})
         site.database += "?schema=shop"

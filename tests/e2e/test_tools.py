@@ -407,7 +407,7 @@ class AsTheirToolsReadThem(CliTest):
             True, mV1__a="SELECT nonsense;", mV2__b="SELECT nonsense;", mB2__all="CREATE TABLE b (x int);", mV3__c="CREATE TABLE c (x int);"
         )
         self.ends_well(site)
-        self.assertEqual(self.tables(site), ["b", "c"])
+        self.assertEqual(self.tables(site), ["b", "c", "flyway_schema_history"])
         self.assertIn("nothing to do", self.ends_well(site))
 
     def settings(self, site: Site, text: str) -> None:

@@ -8,6 +8,7 @@
 #include <iostream>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/escaping.h"
@@ -23,6 +24,7 @@
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/schema/replay.h"
+#include "migration/source/order.h"
 #include "migration/source/text.h"
 #include "migration/sql/sqlite_replay.h"
 
@@ -137,22 +139,26 @@ Result<Before> schema_before(const Context& context, const std::vector<Migration
   const Settings& settings = context.settings;
   const Dialect dialect = dialect_of(settings);
   Before before;
-  std::vector<StepId> applied;
+  std::set<std::string> applied;  // the files
   if (!settings.database.empty()) {
     auto target = migration::open_target(settings.database, target_options(context));
     if (!target) return std::unexpected(target.error());
     const auto snapshot = (*target)->snapshot();
     if (!snapshot) return std::unexpected(snapshot.error());
-    for (const AppliedStep& step : migration::applied_steps(*snapshot)) applied.push_back(step.id);
+    const std::vector<AppliedStep> history = migration::applied_steps(*snapshot);
+    std::vector<Migration> matched = migrations;
+    match_history(matched, history);
+    const DirectoryOrder order(matched);
+    for (const AppliedStep& step : history) {
+      if (const Migration* found = order.find(step.id)) applied.insert(found->up.path);
+    }
     if (dialect == Dialect::kPostgres) {
       auto catalogue = read_catalogue(settings.database, settings.password_command);
       if (!catalogue) return std::unexpected(catalogue.error());
       before.database = std::move(catalogue->schema);
     }
   }
-  const auto is_applied = [&](const Migration& one) {
-    return std::ranges::any_of(applied, [&](const StepId& id) { return same_id(id, one.id); });
-  };
+  const auto is_applied = [&](const Migration& one) { return applied.contains(one.up.path); };
   if (is_applied(migration)) {
     return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
                    migration.up.path + ": migration " + migration.id.value +

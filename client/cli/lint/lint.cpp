@@ -118,17 +118,15 @@ Result<std::map<std::string, Severity>> severities(const Settings& settings, con
   return chosen;
 }
 
-// The ids of the migrations that the database's history lists as applied.
-Result<std::set<std::string>> applied_in(const Context& context) {
+// The migrations that the database's history lists as applied.
+Result<std::vector<AppliedStep>> applied_in(const Context& context) {
   auto target = migration::open_target(context.settings.database, target_options(context));
   if (!target) return std::unexpected(target.error());
   const auto snapshot = (*target)->snapshot();
   if (!snapshot) return std::unexpected(snapshot.error());
   if (const auto refusal = migration::refuses_unadopted(*snapshot, {}, command_flags(context.settings)))
     return std::unexpected(*refusal);
-  std::set<std::string> ids;
-  for (const AppliedStep& step : migration::applied_steps(*snapshot)) ids.insert(step.id.value);
-  return ids;
+  return migration::applied_steps(*snapshot);
 }
 
 }  // namespace
@@ -193,8 +191,9 @@ int run_command(const Context& context, const LintArgs& args) {
   if (!settings.database.empty()) {
     const auto applied = applied_in(context);
     if (!applied) return refuse(context, applied.error().message);
+    match_history((*current)->migrations, *applied);
     keep([&](const Migration& migration) {
-      return std::ranges::none_of(*applied, [&](const std::string& id) { return same_id(StepId{id}, migration.id); });
+      return std::ranges::none_of(*applied, [&](const AppliedStep& step) { return same_id(step.id, migration.id); });
     });
     options.one_plan = true;
     if (options.dialect == Dialect::kPostgres) {
