@@ -4,6 +4,8 @@
 #include <set>
 #include <string_view>
 
+#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/validation.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
@@ -29,6 +31,11 @@ bool controls_transaction(std::string_view text) {
 bool is_concurrent(std::string_view text, const Analysis& analysis) {
   const Lexeme first = Lexer(Dialect::kPostgres, text).next_visible().value_or(Lexeme{});
   return is_one_of(first, {"CREATE", "DROP", "ALTER"}) && std::ranges::any_of(analysis.actions, &Action::concurrently);
+}
+
+// The blocks that `split` writes commit, and change only their own table.
+bool is_generated_block(std::string_view text) {
+  return read_validation(text).has_value() || read_backfill(text).has_value();
 }
 
 // What a rollback would not undo, or what names an object that only production has. Without user mappings, foreign
@@ -148,7 +155,7 @@ migration::Sql<std::string> Migrator::run_statement(const std::string& text, con
     return "";
   };
   if (is_known_to_reach_outside(text)) return kReachesOutside;
-  if (controls_transaction(text)) return run_directly();
+  if (controls_transaction(text) || is_generated_block(text)) return run_directly();
   const auto confined = run_with_substitutes(text, analysis);
   if (confined) return *confined ? "" : kReachesOutside;
 
