@@ -32,11 +32,13 @@ std::optional<Problem> changed_result(const std::vector<ResultColumn>& before, c
   const auto about = [](const ResultColumn& column, const std::string& change) {
     return Problem{Problem::Kind::kResultType, "column " + column.name + " " + change, column.table};
   };
-  if (was == before.end()) return is == after.end() ? std::nullopt : std::optional(about(*is, "is added"));
-  if (is != after.end() && is->name == was->name) return about(*was, "changes from " + was->type + " to " + is->type);
-  if (std::ranges::find(is, after.end(), was->name, &ResultColumn::name) == after.end()) {
+  if (was == before.end() && is == after.end()) return std::nullopt;
+  if (was != before.end() && std::ranges::find(is, after.end(), was->name, &ResultColumn::name) == after.end()) {
     return about(*was, "is removed");
   }
+  if (std::ranges::find(was, before.end(), is->name, &ResultColumn::name) == before.end())
+    return about(*is, "is added");
+  if (is->name == was->name) return about(*was, "changes from " + was->type + " to " + is->type);
   return about(*was, "changes its position");
 }
 
