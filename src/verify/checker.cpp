@@ -14,6 +14,7 @@ namespace {
 using migration::quoted_literal;
 
 constexpr const char* kStatementName = "syzygy_statement";
+constexpr std::string_view kInsufficientPrivilege = "42501";
 constexpr std::string_view kDiscard = "rollback to savepoint syzygy_statement; deallocate syzygy_statement";
 
 // The tables are empty, so the planner must be pushed towards every index that it could use. Its penalties would
@@ -81,14 +82,12 @@ migration::Sql<void> Checker::end() {
 }
 
 std::expected<Recorded, Refusal> Checker::record(const workload::WorkloadStatement& statement, bool as_role) {
-  if (auto refusal = assume(statement.role, as_role)) {
-    refusal->state = kDenied;
-    return std::unexpected(std::move(*refusal));
-  }
+  if (auto refusal = assume(statement.role, as_role)) return std::unexpected(std::move(*refusal));
   auto form = repair(statement.text, [this](const Preparable& trial) { return prepare(trial); });
   if (!form) return std::unexpected(std::move(form.error()));
   Observation before = observe(*form, describe());
-  if (before.plan_refusal && before.plan_refusal->state == kDenied) return std::unexpected(*before.plan_refusal);
+  if (before.plan_refusal && before.plan_refusal->state == kInsufficientPrivilege)
+    return std::unexpected(*before.plan_refusal);
   return Recorded{&statement, as_role, std::move(*form), std::move(before)};
 }
 

@@ -40,14 +40,12 @@ class Checker {
   migration::Sql<void> end();
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
 
-  // Both are fastest if consecutive statements have the same role. A missing privilege is a refusal with kDenied.
+  // Both are fastest if consecutive statements have the same role.
   std::expected<Recorded, Refusal> record(const workload::WorkloadStatement& statement, bool as_role);
   // `earlier` are the indexes of the schema on which it was recorded.
   std::vector<Problem> recheck(const Recorded& recorded, const IndexDefinitions& earlier);
 
   const IndexDefinitions& indexes();
-
-  static constexpr const char* kDenied = "42501";
 
  private:
   std::optional<Refusal> assume(const std::string& role, bool as_role);

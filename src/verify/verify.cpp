@@ -135,7 +135,7 @@ class Verifier {
   }
 
   // A role may lack privileges that it has in production, where it owns the tables or got grants by hand. Such
-  // statements are checked as the superuser.
+  // statements are checked as the superuser. Any refusal counts, because a schema without USAGE seems not to exist.
   Result<void> record_workload() {
     std::vector<const WorkloadStatement*> statements;
     std::vector<const WorkloadStatement*> denied;
@@ -150,7 +150,7 @@ class Verifier {
         if (!as_role && !statement->role.empty()) ++result_.without_privileges;
         if (!recorded->before.plan) ++result_.without_plan;
         recorded_.push_back(std::move(*recorded));
-      } else if (as_role && recorded.error().state == Checker::kDenied) {
+      } else if (as_role) {
         denied.push_back(statement);
       } else {
         result_.unchecked.push_back({statement, std::move(recorded.error().message)});

@@ -62,7 +62,7 @@ HARMLESS = (
     "ALTER TABLE orders ALTER COLUMN state SET DEFAULT 'open'",
     "ALTER TABLE orders ADD CONSTRAINT positive CHECK (total > 0) NOT VALID",
     "CREATE TABLE parcels (id bigint PRIMARY KEY, order_id integer REFERENCES orders)",
-    "CREATE INDEX CONCURRENTLY orders_recent ON orders (customer_id, placed)",
+    "-- syzygy:no-transaction\nCREATE INDEX CONCURRENTLY orders_recent ON orders (customer_id, placed)",
     "DROP INDEX orders_customer",
     "DROP INDEX coupons_unused",
     "ALTER INDEX customers_email RENAME TO customers_email_key",
@@ -86,7 +86,7 @@ class RealClientsTest(VerifyCase):
         Path(directory.path, "0001_m.sql").write_text(SHOP + "\n")
         migrate = ["migrate", "--break-glass", "--reason", "test", "--target", "shop", "--database", url, "--dir", directory.path]
         subprocess.run([os.environ["SYZYGY"], *migrate], check=True, capture_output=True, timeout=BOUND)
-        cls.sql("SELECT pg_stat_statements_reset()", "shop")
+        cls.sql("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")  # from another database
         cls.run_every_operation("shop")
         export = [os.environ["SYZYGY"], "workload", "export", "--database", url]
         cls.workload = Path(directory.path, "workload.json")
