@@ -6,6 +6,7 @@ import unittest
 
 from .support.processes import BOUND, wait_until
 from .support.project import Project, ProjectTest
+from .support.site import nobody
 
 USERS = "CREATE TABLE users (id int, fax text);\n-- syzygy:down\nDROP TABLE users;\n"
 NOTES = "CREATE TABLE notes (id int);\n-- syzygy:down\nDROP TABLE notes;\n"
@@ -45,6 +46,7 @@ class Start(ProjectTest):
         self.assertEqual((project.root / "syzygy.toml").read_text(), written)
         self.ends(0, project.run(*LOCAL), "1 applied")
         self.ends(0, project.run("history"), "20240101000000", "local: ")
+        self.ends(0, project.run("doctor", "--local", SYZYGY_DAEMON=nobody()), "target.db is reachable")
 
     def test_bad_input_writes_nothing(self) -> None:
         project = self.empty()
@@ -54,6 +56,7 @@ class Start(ProjectTest):
         self.ends(65, project.run("new", "", "--dir", "migrations"))
         self.assertEqual(os.listdir(project.root), [])
         self.ends(0, project.run("init", "--dir", 'the "odd" \\ one'))
+        self.ends(65, project.run(*LOCAL), "syzygy new NAME")
         self.ends(0, project.run("new", "a"), 'created the "odd" \\ one/')
 
     def test_an_unwritten_migration_can_be_taken_back_as_advised(self) -> None:
@@ -195,6 +198,17 @@ class Redo(ProjectTest):
         project.site.write(m0002_notes=NOTES)
         self.assertNotIn("reverted", self.ends(0, project.run("redo"), "applied 0002_notes").err)
         self.assertEqual(project.sql("SELECT id FROM users"), [(1,)])
+
+    def test_an_incomplete_backfill_is_listed_and_stops_it(self) -> None:
+        project = self.project(True, m0001_users="CREATE TABLE users AS SELECT 1 AS id, 0 AS n; ALTER TABLE users ADD PRIMARY KEY (id);")
+        self.ends(0, project.run(*LOCAL))
+        project.site.write(m0002_fill="-- syzygy:backfill background\nUPDATE users SET n = 1;")
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.states(), [("0001", "applied"), ("0002", "incomplete")])
+        advised = project.shell(self.suggestion(self.ends(65, project.run("redo"), "incomplete"), "migrate"))
+        self.ends(0, advised, "syzygy backfill run")
+        self.ends(0, project.run("backfill", "run"))
+        self.assertEqual(project.states(), [("0001", "applied"), ("0002", "applied")])
 
     def test_with_nothing_applied(self) -> None:
         project = self.project(m0001_users=USERS)

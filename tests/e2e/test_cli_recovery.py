@@ -117,6 +117,7 @@ class Copies(ProjectTest):
         where = ("--target", project.site.target, "--database", project.site.database)
         for code, command in ((65, migrate), (65, ("list",)), (65, ("wait", *where)), (1, ("doctor", *where))):
             self.ends(code, project.run(*command), "tables in schema public are gone")
+        self.assertEqual(project.json(*migrate)["error"]["reason"], "SCHEMA_EMPTIED")
         project.sql(project.run(*migrate).err.rsplit("with: ", 1)[1])
         self.ends(0, project.run(*migrate), "1 applied")
         self.assertEqual(self.tables(project.site), ["trips"])

@@ -46,7 +46,7 @@ class Doctor {
 
   int run() {
     check_settings();
-    const bool answers = check_daemon();
+    const bool answers = !s_.local && check_daemon();
     if (answers && s_.target.empty()) check_targets();
     if (answers && !s_.target.empty()) check_target();
     if (!s_.database.empty()) check_database();

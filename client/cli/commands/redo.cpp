@@ -1,6 +1,7 @@
 // syzygy redo: reverts the last migration of a development database and applies it again, in one local run.
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/suggested_command.h"
 #include "client/cli/run/direct.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/plan/single_step.h"
@@ -12,7 +13,13 @@ int run_command(const Context& context, const RedoArgs&) {
   auto opened = Migrations::open(context);
   if (!opened) return fail(context, plan_exit_code(opened.error()), opened.error());
   end_on_signal(false);
-  return run_direct(context, *opened, MigrateArgs{}, [&](const migration::Snapshot& snapshot) {
+  return run_direct(context, *opened, MigrateArgs{}, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
+    if (!snapshot.backfills.empty()) {
+      return failure(ErrorCode::kFailedPrecondition, "BACKFILL_INCOMPLETE",
+                     "the backfill of migration " + snapshot.backfills.front().step.id.value +
+                         " is incomplete, so nothing was reverted. To see how to complete it, run: " +
+                         suggest(suggested::kMigrate, command_flags(context.settings)));
+    }
     std::optional<StepId> just_reverted;
     if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
       just_reverted = snapshot.recent.front().id;

@@ -17,8 +17,7 @@ std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
   if (args.local_given) {
     if (!args.coordination_given && !args.break_glass) return {};
     return "--local runs without a daemon, so it cannot be combined with --target, --party, --quorum, --expect, "
-           "--vote, "
-           "--unused-for or --break-glass; remove either";
+           "--vote, --unused-for or --break-glass; remove either";
   }
   if (!args.coordination_given && !args.break_glass && s.party.empty() && !s.quorum && s.expect.empty()) return {};
   return "local is set in syzygy.toml or SYZYGY_LOCAL, but this run also has settings for coordination. Pass "

@@ -29,7 +29,11 @@ Ended direct_end(int code, std::string message) {
   return ended;
 }
 
-Ended direct_end(const Error& error) { return direct_end(plan_exit_code(error), error.message); }
+Ended direct_end(const Error& error) {
+  Ended ended = direct_end(plan_exit_code(error), error.message);
+  ended.reason = error.reason;
+  return ended;
+}
 
 Ended direct_interruption(const Context& context) {
   return direct_end(kExitSignalBase + context.stop.signal(),
@@ -96,7 +100,7 @@ class DirectRun {
     const auto say = [&](const migration::Progress& progress) { print_progress(context_.reporter, "", progress); };
     const auto begun = migrations_.target().break_glass_begin(request, say, context_.quit);
     if (const Error* error = std::get_if<Error>(&begun)) {
-      return direct_end(error->reason == "COORDINATED" ? kExitDisagree : kExitDatabase, error->message);
+      return error->reason == "COORDINATED" ? direct_end(*error) : direct_end(kExitDatabase, error->message);
     }
     if (std::holds_alternative<migration::ClaimCancelled>(begun)) return direct_interruption(context_);
     if (const auto* blocked = std::get_if<migration::ClaimBlocked>(&begun)) {
@@ -173,7 +177,7 @@ class DirectRun {
   // REQUIRES: the claim.
   Ended apply(const migration::BreakGlass& claim, const migration::BreakGlassStarted& started) {
     const auto plan = planner_(started.snapshot);
-    if (!plan) return direct_end(kExitPlan, plan.error().message);
+    if (!plan) return direct_end(plan.error());
     if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
     if (const std::string why = why_everything(s_, *plan); !why.empty()) context_.reporter.say(why);
     migration::RunRequest request;

@@ -72,6 +72,7 @@ Ended of_error(const Error& error, const char* outcome) {
   ended.exit_code = exit_code(error);
   ended.outcome = outcome;
   ended.message = error.message;
+  ended.reason = error.reason;
   return ended;
 }
 
@@ -490,7 +491,11 @@ int finish(const Ended& ended, ProgressReporter& reporter, const Settings& setti
       {"by_this_process", ended.by_this_process},
       {"steps_done", ended.steps_done},
   };
-  if (ended.exit_code != kExitOk) result["error"] = error_json(ended.exit_code, plain_error(message));
+  if (ended.exit_code != kExitOk) {
+    Error error = plain_error(message);
+    error.reason = ended.reason;
+    result["error"] = error_json(ended.exit_code, error);
+  }
   const std::string line = boost::json::serialize(result) + "\n";
   if (settings.output == "json") std::fputs(line.c_str(), stdout);
   if (settings.result_file.empty()) return ended.exit_code;

@@ -69,6 +69,7 @@ struct Ended {
   std::optional<v1::Round> round = std::nullopt;  // set if the daemon reported the round's outcome
   std::size_t steps_done = 0;  // of this process's plan, by any party, including a prefix before the last round
   std::string cause = {};      // the daemon's explanation and its completed commands, printed below the message
+  std::string reason = {};     // of the Error that ended the process, if one did
 };
 
 Ended drive(Session& session, Runner& runner, const Context& context);

@@ -166,6 +166,9 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   auto listing = list_directory(settings.dir, source);
   auto directory = listing ? read_listing(*listing, source) : std::unexpected(listing.error());
   for (const std::string& note : notes) context.reporter.say(note);
+  if (!directory && directory.error().reason == "MIGRATIONS_EMPTY" && (settings.local || settings.database_from_url)) {
+    directory.error().message += ", or create the first migration with syzygy new NAME";
+  }
   if (!directory) return std::unexpected(directory.error());
   migrations.directory_ = std::move(*directory);
   for (const std::string& why : unmatched(settings.stages, migrations.directory_)) context.reporter.warn(why);
