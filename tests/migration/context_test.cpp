@@ -153,7 +153,8 @@ TEST(DataSetting, DecidesOnlyForChangesToRows) {
                        with_data(stage)),
               stage);
     for (const char* sql : {"TRUNCATE users", "DELETE FROM users", "SELECT add_partition('p')",
-                            "ALTER TABLE users ADD a int; UPDATE users SET a = 1, cents = 2"}) {
+                            "ALTER TABLE users ADD a int; UPDATE users SET a = 1, cents = 2",
+                            "ALTER TABLE users ADD a int; DELETE FROM users WHERE a IS NULL"}) {
       EXPECT_EQ(stage_of(sql, with_data(stage)), kUnknown) << sql;
     }
   }
@@ -167,7 +168,9 @@ TEST(DataSetting, DecidesOnlyForChangesToRows) {
 TEST(DataSetting, KeepsAWorkTableWithTheChangeThatReadsIt) {
   const std::string made = "CREATE TABLE kept (id int);\n";
   const std::string copy = "INSERT INTO kept SELECT id FROM users WHERE cents = 0;\n";
-  const std::string remove = "DELETE FROM users USING kept WHERE users.id = kept.id;\n";
+  const std::string remove =
+      "DO $$ BEGIN IF EXISTS (SELECT FROM kept WHERE id = 1) THEN RAISE 'in use'; END IF; END $$;\n"
+      "DELETE FROM users USING kept WHERE users.id = kept.id;\n";
   EXPECT_THAT(parts_of(made + copy + remove, with_data(kPost)),
               ElementsAre("pre_deploy: " + made, "post_deploy: " + copy + remove));
 }

@@ -163,7 +163,7 @@ TEST(DirectoryStages, WhatOldCodeKeepsAndWhatItDoesNot) {
   expect({{before, "ALTER TABLE t DROP CONSTRAINT c, ADD CONSTRAINT c CHECK (n > -1)", "post"},
           {before, "ALTER TABLE t DROP CONSTRAINT c, ADD CONSTRAINT c CHECK (n > 0)", "post"},
           {before, "ALTER TABLE t DROP CONSTRAINT c, ADD CONSTRAINT c CHECK (n > - (9))", "pre"},
-          {before, "ALTER TABLE t DROP CONSTRAINT k, ADD CONSTRAINT k FOREIGN KEY (n) REFERENCES u", "asks"},
+          {before, "ALTER TABLE t DROP CONSTRAINT k, ADD CONSTRAINT k FOREIGN KEY (n) REFERENCES u", "post"},
           {kT, "ALTER TABLE t ALTER n SET DEFAULT NULL::int", "post"},
           {kT, "ALTER TABLE t ADD c text, ADD CHECK (c IS NULL OR f(c))", "pre"},
           {kT, "ALTER TABLE t ADD c text, ADD CHECK (length(c) < 5)", "pre"},

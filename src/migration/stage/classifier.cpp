@@ -185,14 +185,15 @@ class Classifier {
            schema_.privileges().roles_of(action.object).empty();
   }
 
-  // DELETE without WHERE counts as TRUNCATE.
+  // DELETE without WHERE counts as TRUNCATE. A new column is unfilled in the rows that old code writes, so a change
+  // that sets it or selects by it has another effect in each stage.
   [[nodiscard]] bool changes_only_rows(const Action& action) const {
-    if (action.kind != ActionKind::kUpdate) {
-      return action.kind == ActionKind::kInsert || (action.kind == ActionKind::kDelete && !action.whole_table);
-    }
-    return std::ranges::all_of(action.columns, [&](const std::string& column) {
+    const bool writes = action.kind == ActionKind::kInsert || action.kind == ActionKind::kUpdate ||
+                        (action.kind == ActionKind::kDelete && !action.whole_table);
+    const auto in_use = [&](const std::string& column) {
       return schema_.use_of_column(action.object, column) == Use::kInUse;
-    });
+    };
+    return writes && std::ranges::all_of(action.columns, in_use) && std::ranges::all_of(action.filtered_by, in_use);
   }
 
   [[nodiscard]] bool restricts(const Action& action, Verdict verdict) const {

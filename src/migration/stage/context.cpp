@@ -86,6 +86,9 @@ class ContextReader {
     } else if (action.kind == ActionKind::kInsert && action.reads_rows && verdict == Verdict::kPreDeploy) {
       // A work table must be filled at the same time as the data change that reads it.
       if (rules_.data && read_by_data_.contains(key_of(action.object))) settle_as_data(at);
+    } else if (action.kind == ActionKind::kSelect && verdict == Verdict::kPreDeploy) {
+      // So must a check that reads it.
+      if (rules_.data) settle(at, Verdict::kNeutral, "only reads " + describe(action.object));
     } else if (action.object.kind == ObjectKind::kFunction && is_temporary(action) && verdict != Verdict::kNeutral) {
       settle(at, Verdict::kNeutral, "creates a temporary function");
     } else if (action.kind == ActionKind::kAddConstraint && action.constraint == ConstraintKind::kForeignKey) {
