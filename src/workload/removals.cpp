@@ -31,18 +31,43 @@ std::optional<NameKind> name_kind(ObjectKind kind) {
   }
 }
 
-// Whether the strings that are `depth` levels inside the text drop or rename a kind of object that statements name.
-bool spells_removal(std::string_view text, int depth) {
+// Whether the SQL drops or renames a kind of object that statements name. If it `may_be_prose`, as a message for RAISE
+// may, a sentence that begins with another word than ALTER is skipped.
+bool spells_removal(std::string_view sql, bool may_be_prose) {
   static constexpr std::array<std::string_view, 8> kNotNamed = {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY",
                                                                 "INDEX",      "NOT",     "POLICY",     "TRIGGER"};
-  Lexer lexer(Dialect::kPostgres, text);
+  Lexer lexer(Dialect::kPostgres, sql);
+  bool first = true;
+  bool prose = false;
   while (const auto token = lexer.next_visible()) {
-    if (depth > 0 && token->kind == LexemeKind::kString) {
-      // string_value() does not decode E'...', which is read as written.
-      if (spells_removal(string_value(*token).value_or(std::string(token->text.substr(2))), depth - 1)) return true;
-    } else if (depth == 0 && (token->is("DROP") || token->is("RENAME"))) {
-      const Lexeme what = lexer.next_visible().value_or(Lexeme{});
-      if (std::ranges::none_of(kNotNamed, [&](std::string_view word) { return what.is(word); })) return true;
+    const bool removes = token->is("DROP") || token->is("RENAME");
+    if (first) prose = may_be_prose && token->kind == LexemeKind::kWord && !removes && !token->is("ALTER");
+    first = token->kind == LexemeKind::kSemicolon;
+    if (!removes || prose) continue;
+    const Lexeme what = lexer.next_visible().value_or(Lexeme{});
+    if (std::ranges::none_of(kNotNamed, [&](std::string_view word) { return what.is(word); })) return true;
+  }
+  return false;
+}
+
+std::vector<std::string> strings_in(std::string_view sql) {
+  std::vector<std::string> values;
+  Lexer lexer(Dialect::kPostgres, sql);
+  while (const auto token = lexer.next_visible()) {
+    if (token->kind != LexemeKind::kString) continue;
+    // string_value() does not decode E'...', which is read as written.
+    values.push_back(string_value(*token).value_or(std::string(token->text.substr(2))));
+  }
+  return values;
+}
+
+// Looks at the strings in the statement's body, which may be executed, and if it is `unread`, also at the rest.
+bool hides_removal(std::string_view statement, bool unread) {
+  if (unread && spells_removal(statement, false)) return true;
+  for (const std::string& body : strings_in(statement)) {
+    if (unread && spells_removal(body, false)) return true;
+    for (const std::string& text : strings_in(body)) {
+      if (spells_removal(text, true)) return true;
     }
   }
   return false;
@@ -56,12 +81,11 @@ std::string why_uncheckable(const Action& action, std::string_view statement) {
     if (of_columns && action.cascade) return "CASCADE may drop columns. Drop them by name, and remove CASCADE";
     return action.detail == ActionDetail::kOwnedBy ? "DROP OWNED names no objects. Drop them by name" : "";
   }
-  const bool dynamic = action.detail == ActionDetail::kDynamicSql;  // in strings within the string of a DO
+  const bool dynamic = action.detail == ActionDetail::kDynamicSql;
   const bool unread = action.kind == ActionKind::kUnknown || action.detail == ActionDetail::kUnparsedBody ||
                       action.detail == ActionDetail::kUnparsedStatementInBody ||
                       action.detail == ActionDetail::kOtherLanguage;
-  if (((dynamic || unread) && spells_removal(statement, 2)) ||
-      (unread && (spells_removal(statement, 1) || spells_removal(statement, 0)))) {
+  if ((dynamic || unread) && hides_removal(statement, unread)) {
     return "it contains DROP or RENAME in SQL that cannot be analysed. Write that as a plain statement";
   }
   return "";

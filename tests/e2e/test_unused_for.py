@@ -61,7 +61,7 @@ class UnusedFor(StatisticsTest):
             run = self.start(site, "1h", "--timeout", "2h")
             self.says(run, "called: SELECT note FROM orders WHERE id = $1 (role shop, ")
             site.until("SELECT note FROM orders WHERE id = $1")
-        self.assertIn("0002_drop is held by --unused-for 1 h: column orders.note is in use", run.output())
+        self.assertIn("0002_drop is held by --unused-for 60 min 0 s: column orders.note is in use", run.output())
         self.assertNotRegex(run.output() + site.status(), "hunter|= 7654")
         run.stop(signal.SIGTERM)
         self.assertEqual(128 + signal.SIGTERM, run.wait())

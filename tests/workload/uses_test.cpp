@@ -54,13 +54,15 @@ TEST(Removals, IncludeWhatReturnsLaterOrEmpty) {
 }
 
 TEST(Removals, RefuseWhatCannotBeNamed) {
-  for (const char* script :
-       {"DROP TYPE mood CASCADE", "DROP OWNED BY r", "DO $$ BEGIN EXECUTE format('DROP TABLE %I', now()); END $$"}) {
+  for (const char* script : {"DROP TYPE mood CASCADE", "DROP OWNED BY r",
+                             "DO $$ BEGIN EXECUTE 'ALTER TABLE ' || now() || ' RENAME TO b'; END $$",
+                             "DO $$ BEGIN EXECUTE format('DROP TABLE %I', now()); END $$"}) {
     const auto plan = plan_of({script});
     ASSERT_FALSE(plan) << script;
     EXPECT_EQ(plan.error().reason, "USAGE_UNCHECKABLE");
   }
   EXPECT_TRUE(plan_of({"DO $$ BEGIN EXECUTE format('DROP INDEX %I', now()); END $$"}));
+  EXPECT_TRUE(plan_of({"DO $$ BEGIN EXECUTE now(); RAISE 'cannot drop column a'; END $$"}));
 }
 
 ObjectCatalog shop_catalog() {

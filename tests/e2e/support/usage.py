@@ -38,7 +38,7 @@ class StatisticsTest(unittest.TestCase):
         cls.addClassCleanup(cls.image.close)
         cls.server = Server(cls.image.data, PRELOAD)
         cls.addClassCleanup(cls.server.close)
-        cls.daemon = Daemon("--lock-delay", "1s", "--decline", "500ms")
+        cls.daemon = Daemon()
         cls.addClassCleanup(cls.daemon.close)
         with cls.server.connect("postgres") as connection:
             connection.execute("CREATE ROLE shop LOGIN")
