@@ -1,7 +1,7 @@
 #include "workload/removals.h"
 
 #include <algorithm>
-#include <array>
+#include <initializer_list>
 #include <optional>
 #include <tuple>
 
@@ -31,21 +31,31 @@ std::optional<NameKind> name_kind(ObjectKind kind) {
   }
 }
 
+bool is_among(const Lexeme& token, std::initializer_list<std::string_view> words) {
+  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
+}
+
 // Whether the SQL drops or renames a kind of object that statements name. If it `may_be_prose`, as a message for RAISE
-// may, a sentence that begins with another word than ALTER is skipped.
+// may, a sentence is skipped unless it begins like such a statement or like a part of one.
 bool spells_removal(std::string_view sql, bool may_be_prose) {
-  static constexpr std::array<std::string_view, 8> kNotNamed = {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY",
-                                                                "INDEX",      "NOT",     "POLICY",     "TRIGGER"};
   Lexer lexer(Dialect::kPostgres, sql);
   bool first = true;
   bool prose = false;
   while (const auto token = lexer.next_visible()) {
-    const bool removes = token->is("DROP") || token->is("RENAME");
-    if (first) prose = may_be_prose && token->kind == LexemeKind::kWord && !removes && !token->is("ALTER");
+    const bool removes = is_among(*token, {"DROP", "RENAME"});
+    const Lexeme what = removes ? lexer.next_visible().value_or(Lexeme{}) : *token;
+    if (first) {
+      prose = may_be_prose && what.kind == LexemeKind::kWord &&
+              !(removes ? is_among(what, {"AGGREGATE", "COLUMN", "DOMAIN", "EXTENSION", "FOREIGN", "FUNCTION", "IF",
+                                          "MATERIALIZED", "OWNED", "PROCEDURE", "ROUTINE", "SCHEMA", "SEQUENCE",
+                                          "TABLE", "TO", "TYPE", "VIEW"})
+                        : what.is("ALTER"));
+    }
     first = token->kind == LexemeKind::kSemicolon;
-    if (!removes || prose) continue;
-    const Lexeme what = lexer.next_visible().value_or(Lexeme{});
-    if (std::ranges::none_of(kNotNamed, [&](std::string_view word) { return what.is(word); })) return true;
+    if (removes && !prose &&
+        !is_among(what, {"CONSTRAINT", "DEFAULT", "EXPRESSION", "IDENTITY", "INDEX", "NOT", "POLICY", "TRIGGER"})) {
+      return true;
+    }
   }
   return false;
 }

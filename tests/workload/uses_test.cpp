@@ -62,7 +62,8 @@ TEST(Removals, RefuseWhatCannotBeNamed) {
     EXPECT_EQ(plan.error().reason, "USAGE_UNCHECKABLE");
   }
   EXPECT_TRUE(plan_of({"DO $$ BEGIN EXECUTE format('DROP INDEX %I', now()); END $$"}));
-  EXPECT_TRUE(plan_of({"DO $$ BEGIN EXECUTE now(); RAISE 'cannot drop column a'; END $$"}));
+  EXPECT_TRUE(
+      plan_of({"DO $$ BEGIN EXECUTE now(); RAISE 'cannot drop column a' USING HINT = 'Drop it first'; END $$"}));
 }
 
 ObjectCatalog shop_catalog() {
