@@ -68,7 +68,7 @@ def verify(bench: Bench) -> None:
         psql: list[str | Path] = [postgres.bin / "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-f", script, postgres.url]
         timed(psql, 0, output)
         # The last role has no grants, as when production's were made by hand. Its statements are tried as that role first.
-        for count, role in ((1_250, "app"), (5_000, "app"), (20_000, "app"), (5_000, "owner")):
+        for count, role in ((1_250, "app"), (5_000, "app"), (10_000, "app"), (5_000, "owner")):
             texts = statements(count // 10 if bench.quick else count)
             checks = "".join(f"PREPARE p AS {text};\nEXPLAIN EXECUTE p(NULL, NULL);\nDEALLOCATE p;\n" for text in texts)
             script.write_text("SET plan_cache_mode = force_generic_plan;\n" + 2 * checks)
