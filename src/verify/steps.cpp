@@ -82,7 +82,12 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
     std::vector<Migration> earlier;
     for (const Migration* migration : known) earlier.push_back(*migration);
     auto plan = make_plan(earlier, {}, asked);
-    if (!plan) return std::unexpected(plan.error());
+    if (!plan) {
+      plan.error().message +=
+          ". To verify without replaying the applied migrations, pass the output of pg_dump --schema-only with "
+          "--schema";
+      return std::unexpected(plan.error());
+    }
     steps.applied = std::move(plan->steps);
   }
 

@@ -39,7 +39,7 @@ int run_command(const Context& context, const WorkloadArgs&) {
   }
   if (!found.history_known) {
     context.reporter.warn("the database has no Syzygy history for application " + s.application +
-                          "; check --app, or pass --from or --schema to syzygy verify");
+                          "; check --app, or pass --from to syzygy verify");
   }
   return kExitOk;
 }
