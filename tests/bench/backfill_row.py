@@ -145,16 +145,15 @@ def _peak_memory(pid: int) -> int:
 def _report(bench: Bench, table: Table, tool: str, results: dict[tuple[Table, str], Figures]) -> None:
     """A goal is judged if the line that it refers to was measured."""
     name, figures = f"backfill, {table.name}: {tool}", results[table, tool]
-    took = f"took {figures.took / 1e9:.1f} s"
+    took = f"took {figures.took / 1e9:.1f} s" + (f"; peak memory {figures.peak_memory / 1e6:.1f} MB" if tool == SYZYGY else "")
     if table is LARGE:  # the application uses only the first million rows, so its waits say little here
-        bench.line(name, took, f"peak memory {figures.peak_memory / 1e6:.1f} MB")
+        bench.line(name, "", took)
         if small := results.get((INTEGER, SYZYGY)):
             _ratio(bench, f"{name}, time against a million", figures.took / small.took, TOLERANCE * LARGE.rows / INTEGER.rows)
             _ratio(bench, f"{name}, memory against a million", figures.peak_memory / small.peak_memory, TOLERANCE)
         return
     longest = max(figures.waits)
-    share = sum(wait > 50 * MS for wait in figures.waits) / len(figures.waits)
-    cells = (name, f"longest wait {ms(longest)}", f"{share:.1%} over 50 ms; {took}")
+    cells = (name, f"longest wait {ms(longest)}", took)
     if tool == SYZYGY and (idle := results.get((INTEGER, NOTHING))):
         limit = max(idle.waits) + EXTRA_WAIT
         bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)

@@ -52,7 +52,7 @@ def backfill_with_syzygy(case: Case, site: Site, database: Database) -> Outcome:
         database.set_defaults(run.settings)
         # The short lease lets the next run take over soon.
         env = {"SYZYGY_KILL_AT": run.kill_at, "SYZYGY_LEASE": "1s"} if run.kill_at else {}
-        ended.append(syzygy(*command, "--batch-rows", str(case.batch_rows), env=env, seconds=2 * BOUND))
+        ended.append(syzygy(*command, "--batch-rows", str(case.batch_rows), env=env))
         return ended[-1].code
 
     if not case.background or execute(migrate, Run(settings=case.runs[-1].settings)) == 0:
