@@ -272,7 +272,7 @@ TEST_F(Source, TheFormatCanBeSaid) {
   EXPECT_EQ(refusal({.dialect = Dialect::kPostgres, .format = "golang-migrate"}).reason, "MIGRATIONS_EMPTY");
   const Error error = refusal({.dialect = Dialect::kPostgres, .format = "liquibase"});
   EXPECT_EQ(error.reason, "MIGRATIONS_FORMAT");
-  EXPECT_THAT(error.message, HasSubstr("use one of: sqlx, golang-migrate, flyway, goose, dbmate, sql-migrate"));
+  EXPECT_THAT(error.message, HasSubstr("use one of: drizzle, sqlx, golang-migrate, refinery, flyway, goose"));
 }
 
 TEST_F(Source, FilesThatAreNoFiles) {

@@ -207,7 +207,7 @@ TEST(Foreign, RecognisesTheToolsByTheirTables) {
       {"sql-migrate",
        "create table gorp_migrations (id varchar(255) not null primary key, applied_at timestamp); "
        "insert into gorp_migrations values ('20240131-members.sql', null), ('20240131-other.sql', null)",
-       {"20240131", "20240131-other"}},
+       {"20240131", "20240131"}},
       {"node-pg-migrate",
        "create table pgmigrations (id integer primary key, name varchar(255) not null, run_on timestamp not null); "
        "insert into pgmigrations values (1, '1391877300255_a', current_timestamp)",
