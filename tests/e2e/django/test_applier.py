@@ -78,6 +78,12 @@ class ApplierTest(unittest.TestCase):
             report.execute("COMMIT")
         self.ended(shop, process)
 
+    def test_a_schema_only_copy_has_syzygys_tables_without_rows(self) -> None:
+        shop = self.shop({"0002_size": SIZE})
+        self.execute(shop, "TRUNCATE " + ", ".join(f"syzygy.{name}" for name in ("meta", "fence", "outcome", "history", "audit")))
+        self.ended(shop, self.alone(shop))
+        self.assertIn("0002_size", shop.recorded())
+
     def test_it_waits_outside_the_queue_and_names_the_blocker(self) -> None:
         for name in ("0002_size", "0002_size!"):
             with self.subTest(name):
