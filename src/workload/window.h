@@ -53,12 +53,12 @@ struct Obstacle {
   enum class Kind : std::uint8_t {
     kCalled,
     kRunning,
-    kUnidentified,
     kUnreadable,
     kUnnamedReplica,
     kReset,
     kVanished,  // an entry was removed, or its count fell
     kEvicted,   // more than kEvictionsPerSampleMax times
+    kUnidentified,
   };
   Kind kind = Kind::kCalled;
   std::string server = {};

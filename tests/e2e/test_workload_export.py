@@ -13,7 +13,7 @@ from .support.usage import StatisticsTest, url_of
 # Every secret is `hunter` or a number with 7654. Each query has its own alias, so that it gets its own entry.
 QUERIES = [
     "SELECT id AS q01 FROM orders /* hunter /* hunter */ hunter */ WHERE note = 'hunter' -- hunter",
-    "DECLARE a CURSOR WITH HOLD FOR SELECT id AS q02, E'hunter\\'hunter', U&'hunt!0065r' UESCAPE '!' FROM orders WHERE id > 7654",
+    "DECLARE a CURSOR WITH HOLD FOR SELECT id AS q02, E'hunter\\'hunter', U&'hunter' FROM orders WHERE id > 7654",
     "DECLARE b CURSOR WITH HOLD FOR SELECT $q$hunter $$ hunter$q$ AS q03, 'hunter'\n'hunter', X'7654', 7654.5e-2, .7654",
     "DECLARE c CURSOR WITH HOLD FOR SELECT total::numeric(10, 2) AS q04 FROM orders WHERE at > now() - interval '7654 days' ORDER BY 1",
     "PREPARE p (int) AS SELECT id AS q05, note FROM orders WHERE id = $1 AND note <> 'hunter' AND total < 7654; EXECUTE p (7654)",
@@ -22,6 +22,7 @@ QUERIES = [
 ]
 OTHERS = [
     "DO $$ BEGIN PERFORM 'hunter' FROM orders; END $$",
+    "DECLARE e CURSOR WITH HOLD FOR SELECT U&'hunt!0065r' UESCAPE '!'",
     "SET application_name = 'hunter'",
     "NOTIFY hunted, 'hunter'",
     "COMMENT ON TABLE orders IS 'hunter'",
