@@ -327,9 +327,11 @@ class OnSqlite(OnPostgres):
     def test_keys_of_every_storage_class_and_with_nul(self) -> None:
         self.prepare(
             """CREATE TABLE orders (k PRIMARY KEY, n integer DEFAULT 0);
-               INSERT INTO orders (k) VALUES (-1), (0.1), (1e300), ('a'), ('a' || char(0) || 'b'), ('a' || char(0) || 'c'), (x'00'), (x'ff');""",
+               INSERT INTO orders (k) VALUES (-1), (1.0000000000000123e-300), ('a'), ('a' || char(0) || 'b'), ('a' || char(0) || 'c'), (x'00'), (x'ff');""",
             m0002_fill=INLINE,
         )
+        self.refused(COUNT, "no usable key")
+        self.sql("DELETE FROM orders WHERE typeof(k) = 'real'")
         self.expect(0, self.local("--batch-rows", "1"))
         self.assertEqual(self.counts(), [1])
 

@@ -87,6 +87,11 @@ class KeyCursor final : public BackfillCursor {
     auto end = read_key(backfilling, statement_, record_, where, "", size - 1);
     if (!end) return std::unexpected(end.error());
 
+    if (!after.empty() && *end == after) {
+      return std::unexpected(SqlError{SqlError::Kind::kRefused,
+                                      "the cursor cannot advance, because a key value has no exact text form", "", 0});
+    }
+
     Batch batch;
     const bool full = !end->empty();
     const std::string range = key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);

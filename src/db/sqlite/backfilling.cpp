@@ -36,6 +36,19 @@ constexpr const char* kSqliteCascadesQuery =
     "union select reached.origin, child from refers join reached on parent = name where on_delete or on_update) "
     "select origin, name from reached";
 
+// A REAL does not always survive quote(), so it cannot be a cursor. Numbers sort before '', which lets an index skip
+// the texts.
+Sql<bool> has_real_values(Connection& db, const std::string& table, const std::vector<std::string>& key) {
+  std::string any;
+  for (const std::string& column : key) {
+    const std::string name = quoted_identifier(column);
+    any += (any.empty() ? "" : " or ") + name + " < '' and typeof(" + name + ") = 'real'";
+  }
+  const auto rows = db.query("select 1 from " + table + " where " + any + " limit 1");
+  if (!rows) return std::unexpected(rows.error());
+  return !rows->empty();
+}
+
 // The verb of CREATE TRIGGER is the first one in its text.
 void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
   const TokenList tokens(Dialect::kSqlite, row[1]);
@@ -61,7 +74,8 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const Batc
        {kUniqueIndexesQuery, {table}},
        {"select name, sql from sqlite_master where type = 'trigger' and tbl_name = $1 collate nocase", {table}},
        {kReferencedQuery, {table}},
-       {kSqliteCascadesQuery, {table, statement.deletes ? "delete" : "update"}}});
+       {kSqliteCascadesQuery, {table, statement.deletes ? "delete" : "update"}},
+       {"select 1 from pragma_index_list($1) where origin = 'pk'", {table}}});
   if (!all) return std::unexpected(all.error());
   TableFacts facts;
   if ((*all)[1].empty()) facts.obstacle = TableFacts::Obstacle::kNotATable;
@@ -89,6 +103,13 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const Batc
     if (row[2] == "0") unique.erase(row[0]);
   }
   for (auto& [index, columns] : unique) facts.keys.push_back(std::move(columns));
+  // Without an index of its own, the primary key is the rowid, which is always an integer.
+  const bool by_rowid = !(*all)[2].empty() && (*all)[7].empty();
+  for (std::size_t i = facts.keys.size(); i > (by_rowid ? 1U : 0U); --i) {
+    const auto inexact = has_real_values(db_, statement.table_sql, facts.keys[i - 1]);
+    if (!inexact) return std::unexpected(inexact.error());
+    if (*inexact) facts.keys.erase(facts.keys.begin() + static_cast<std::ptrdiff_t>(i - 1));
+  }
 
   for (const Row& row : (*all)[4]) add_sqlite_trigger(row, statement.deletes, facts);
   for (const Row& row : (*all)[5]) facts.checked_late.insert(row[0]);
