@@ -2671,7 +2671,7 @@ components:
         calls:
           type: string
           format: uint64
-          description: "since the client began to watch"
+          description: "the statement's total in pg_stat_statements"
         server:
           type: string
           description: "such as \"primary\" or \"db-2:5432\"; never a URL"

@@ -98,7 +98,9 @@ boost::json::object backfill_json(const BackfillRecord& backfill) {
 }
 
 activity::Backfill to_activity(const BackfillRecord& backfill) {
-  activity::Backfill out{.id = backfill.step.id.value, .name = backfill.name, .table = backfill.table};
+  activity::Backfill out{.id = backfill.step.id.value,
+                         .name = backfill.name.empty() ? "" : backfill.step.id.value + "_" + backfill.name,
+                         .table = backfill.table};
   out.background = backfill.background;
   out.percent = backfill.percent();
   out.remaining = backfill.time_left();

@@ -110,7 +110,7 @@ std::string hold_hint(const workload::HeldStep& held) {
 
 activity::Hold hold_activity(const workload::HeldStep& held, Duration window) {
   activity::Hold hold{.id = held.step.id.value,
-                      .name = held.step.name,
+                      .name = held.step.name.empty() ? "" : held.step.id.value + "_" + held.step.name,
                       .window = window,
                       .remaining = std::max(Duration{0}, window - held.verdict.quiet)};
   for (const workload::Obstacle& obstacle : held.verdict.obstacles) {
