@@ -14,6 +14,6 @@ syzygy_library(syzygy_migration_rules ignore.cpp linter.cpp locks.cpp tool_synta
   serial_key.cpp set_access_method.cpp set_logged.cpp set_not_null.cpp set_not_null_scan.cpp set_tablespace.cpp
   stage_ambiguous.cpp timestamp_without_zone.cpp transaction_control.cpp truncate.cpp unique_scan.cpp
   unnamed_constraint.cpp unreadable.cpp unused_ignore.cpp unverified_swap.cpp update_everything.cpp vacuum_full.cpp validate_at_once.cpp
-  missing_between_transactions.cpp prepared_result_type.cpp unbatched_update.cpp view_loses_grants.cpp
+  missing_between_commits.cpp prepared_result_type.cpp unbatched_update.cpp view_loses_grants.cpp
   varchar_limit.cpp volatile_default.cpp work_under_lock.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage)

@@ -6,7 +6,7 @@
 namespace syzygy {
 
 // The statement is in a transaction, and a later one creates something of that kind and name, or renames something to
-// it. If that is in another transaction, missing-between-transactions reports it.
+// it. If that is in another transaction, missing-between-commits reports it.
 bool is_recreated_later(const ObjectName& object, const Subject& subject);
 // An earlier statement of the migration renamed the object to this name, so old code does not use the name.
 bool is_named_here(const ObjectName& object, const Subject& subject);

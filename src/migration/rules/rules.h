@@ -15,7 +15,7 @@ extern const Rule kDropSchema;
 extern const Rule kDropTable;
 extern const Rule kDropUnique;
 extern const Rule kDropView;
-extern const Rule kMissingBetweenTransactions;
+extern const Rule kMissingBetweenCommits;
 extern const Rule kMoveOrRenameSchema;
 extern const Rule kNarrowType;
 extern const Rule kNewCheck;

@@ -26,7 +26,7 @@ std::optional<ObjectName> name_removed_by(const Action& action, const Subject& s
   }
 }
 
-void check_missing_between_transactions(const Action& action, const Subject& subject, Report& report) {
+void check_missing_between_commits(const Action& action, const Subject& subject, Report& report) {
   const auto name = name_removed_by(action, subject);
   if (!name || is_named_here(action.object, subject)) return;
   const auto again = subject.given.next(subject.index, *name);
@@ -43,8 +43,8 @@ void check_missing_between_transactions(const Action& action, const Subject& sub
 
 }  // namespace
 
-const Rule kMissingBetweenTransactions{
-    .id = "missing-between-transactions",
+const Rule kMissingBetweenCommits{
+    .id = "missing-between-commits",
     .title = "An object is missing between two transactions",
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
@@ -82,7 +82,7 @@ ANALYZE customers)sql"},
 DROP VIEW IF EXISTS order_notes;
 COMMIT;
 CREATE VIEW order_notes AS SELECT id, note FROM orders)sql"}},
-    .check = check_missing_between_transactions,
+    .check = check_missing_between_commits,
 };
 
 }  // namespace syzygy
