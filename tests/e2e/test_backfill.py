@@ -169,7 +169,7 @@ class OnPostgres(BackfillTest):
         self.expect(0, self.at.alone("--pre-deploy"), "applied 0004_hotfix")
         done = self.status()["done"]
         wait_until("the worker continues", lambda: self.status()["done"] > done)
-        wait_until("the daemon shows it", lambda: "0002" in self.at.status())
+        self.at.until("fill is running")
 
         held = syzygy(*self.at.migrate("eu-west", "--post-deploy", "--timeout", f"{2 * SLOWNESS}s", quorum=1))
         self.expect(86, held, "migration 0003 (it drops or changes column n) waits for backfill 0002_fill", "rows/s, about")
