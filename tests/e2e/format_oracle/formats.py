@@ -145,7 +145,8 @@ class NodePgMigrate(Format):
 
     def names(self, random: Random, count: int) -> list[str]:
         seconds = random.sample(range(60), count)  # after 2024-01-31 09:30 UTC
-        return _with_twins(random, [random.choice([f"{1706693400 + s}000", f"202401310930{s:02}000"]) for s in seconds])
+        names = _with_twins(random, [random.choice([f"{1706693400 + s}000", f"202401310930{s:02}000"]) for s in seconds])
+        return [name.replace("'", "") for name in names]  # the tool does not quote the name in its own row
 
     def command(self, directory: Path, url: str) -> list[str]:
         return ["node-pg-migrate", "up", "--migrations-dir", str(directory)]
