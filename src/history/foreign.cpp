@@ -122,10 +122,10 @@ Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates
     const auto tool = tool_of(db, table);
     if (!tool) return std::unexpected(tool.error());
     if (*tool == nullptr) continue;
-    if (table.readable && !(*tool)->in_use.empty()) {
-      const auto used = ask_list(db, table.table, (*tool)->in_use);
+    if (table.readable && (*tool)->in_use != nullptr) {
+      const auto used = (*tool)->in_use(db, table.table);
       if (!used) return std::unexpected(used.error());
-      if (used->empty()) continue;
+      if (!*used) continue;
     }
     ForeignHistory history;
     history.tool = (*tool)->name;

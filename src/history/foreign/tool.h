@@ -41,8 +41,8 @@ struct ForeignTool {
   bool (*knows)(const KnownStep& step) = nullptr;
   // How ForeignHistory::rows name a step. nullptr: the table has versions.
   RowKey (*key_of)(const KnownStep& step) = nullptr;
-  // A query with a row if the table holds a history at all. Empty: it always does.
-  std::string_view in_use = {};
+  // Whether the table holds a history at all. nullptr: it always does.
+  Sql<bool> (*in_use)(Driver& db, const std::string& table) = nullptr;
   std::string_view clears_mark = "that tool";  // how to clear the dirty state
   bool runs_sql_files = true;                  // so it may have applied this directory
   bool reverts = true;                         // otherwise a missing row cannot mean that it has reverted the migration

@@ -14,18 +14,27 @@ bool fits_ecto(const Driver::ForeignTable& table) {
   return table.types[static_cast<std::size_t>(version)].contains("int");
 }
 
+// Hasura's engine has its table even if another tool runs the migrations. Those of Hasura's CLI appear in it as
+// {"migrations": {"default": {"1700000000000": false}}}, or in version 1 in a second table.
+Sql<bool> lists_hasura_migrations(Driver& db, const std::string& table) {
+  const auto states = ask_list(db, table, "select cli_state from {table}");
+  if (!states) return std::unexpected(states.error());
+  for (const std::string& state : *states) {
+    for (auto at = state.find("\":", 1); at != std::string::npos; at = state.find("\":", at + 1)) {
+      const auto before = state.find_last_not_of("0123456789", at - 1);
+      if (before < at - 1 && state[before] == '"') return true;  // a key that is a number
+    }
+  }
+  return db.has_table("hdb_catalog.schema_migrations");
+}
+
 // These can only be detected. The first ones run SQL files; the others run programs or their own formats.
 constexpr ForeignTool kLiquibase{.name = "Liquibase", .columns = "orderexecuted id author filename"};
 constexpr ForeignTool kMyBatis{
     .name = "MyBatis Migrations", .columns = "applied_at id description", .only_these = true};
 constexpr ForeignTool kDbdeploy{.name = "dbdeploy", .columns = "change_number description"};
 constexpr ForeignTool kPlay{.name = "Play", .columns = "revert_script apply_script hash"};
-// Its engine has this table even if another tool runs the migrations. Version 1 lists them in a second one.
-constexpr ForeignTool kHasura{.name = "Hasura",
-                              .columns = "hasura_uuid cli_state",
-                              .in_use =
-                                  "select 1 from {table} where cast(cli_state as text) ~ '\"[0-9]+\": ?(true|false)' "
-                                  "or pg_catalog.to_regclass('hdb_catalog.schema_migrations') is not null"};
+constexpr ForeignTool kHasura{.name = "Hasura", .columns = "hasura_uuid cli_state", .in_use = lists_hasura_migrations};
 constexpr ForeignTool kRails{.name = "Rails",
                              .columns = "version",
                              .only_these = true,
