@@ -165,6 +165,17 @@ CREATE TABLE unused (id int REFERENCES "Odd ""name");""",
         project = self.project(True, m0001_baseline=client("pg_dump", "--schema-only", self.source().site.database))
         self.assertNotIn("mark-applied", self.ends(80, project.run(*LOCAL), "pg_dump --exclude-schema=syzygy").err)
 
+    def test_a_dump_of_the_schema_public_by_a_newer_pg_dump(self) -> None:
+        dump = client("pg_dump", "--schema-only", "--schema=public", self.source().site.database)
+        last = "SET idle_in_transaction_session_timeout = 0;\n"
+        if "SET transaction_timeout" not in dump:  # before version 17
+            dump = dump.replace(last, last + "SET transaction_timeout = 0;\n")
+        self.assertIn("SET transaction_timeout = 0;", dump)
+        self.assertIn("CREATE SCHEMA public;", dump)
+        project = self.project(True, m0001_baseline=dump)
+        self.ends(0, project.run(*LOCAL), "1 applied")
+        self.assertIn("unused", self.tables(project.site))
+
     def test_a_bad_row_is_located(self) -> None:
         project = self.project(True, m0001_rows="CREATE TABLE t (a int, b text);\nCOPY t (a, b) FROM stdin;\n1\tsecret\nx\ty\n\\.\n")
         self.assertNotIn("secret", self.ends(80, project.run(*LOCAL), "0001_rows.sql:4:").err)

@@ -126,6 +126,22 @@ std::string instead_of(std::string_view command) {
   return "write SQL instead, or remove the line";
 }
 
+// What runs instead of a statement of pg_dump whose error psql would skip; empty for any other statement.
+std::string instead_of_dump_statement(const Statement& statement, const std::vector<Statement>& earlier) {
+  // From version 17 on, even for a server without that setting.
+  if (statement.text == "SET transaction_timeout = 0" && !earlier.empty() &&
+      earlier.back().text == "SET idle_in_transaction_session_timeout = 0") {
+    return "SELECT pg_catalog.set_config(name, '0', false) FROM pg_catalog.pg_settings "
+           "WHERE name = 'transaction_timeout'";
+  }
+  // With --schema=public, although every new database has it.
+  const auto is_heading = [](const Comment& one) { return one.text.starts_with("-- Name: public; Type: SCHEMA;"); };
+  if (statement.text == "CREATE SCHEMA public" && std::ranges::any_of(statement.comments, is_heading)) {
+    return "CREATE SCHEMA IF NOT EXISTS public";
+  }
+  return "";
+}
+
 // The rows of the COPY whose last word `lexer` has just read. The caller's lexer does not advance.
 std::optional<Lexeme> rows_after(Lexer lexer) {
   const auto end = lexer.next();
@@ -168,6 +184,9 @@ Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_vie
     open->text = text.substr(open->offset, end - open->offset);
     open->comments = std::move(comments);
     comments.clear();
+    if (dialect == Dialect::kPostgres && open->runs_as.empty()) {
+      open->runs_as = instead_of_dump_statement(*open, statements);
+    }
     statements.push_back(std::move(*open));
     open.reset();
     body = StatementBody(dialect);
