@@ -145,6 +145,18 @@ class Migrate(ProjectTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql('SELECT id FROM "Shop"."User"'), [])
 
+    def test_a_commit_makes_a_new_enum_value_usable(self) -> None:
+        project = self.project(True, m0001_users="CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE users (id int, fax text);")
+        self.ends(0, project.run(*LOCAL))
+        change = "ALTER TYPE mood ADD VALUE '{0}';\nCOMMIT;\nALTER TABLE users ADD COLUMN {0} mood DEFAULT '{0}';\n"
+        project.site.write(m0002_glad=change.format("glad"))
+        self.ends(0, project.run("lint"))
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"), "1 applied")
+        project.site.write(m0003_sad=change.format("sad") + "ALTER TABLE users DROP COLUMN fax;\n")
+        self.ends(0, project.run("split", "migrations/0003_sad.sql"))
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"), "1 deferred")
+        self.assertEqual(project.sql("INSERT INTO users (fax) VALUES ('1') RETURNING glad::text, sad::text"), [("glad", "sad")])
+
     def test_list_shows_what_would_stop_a_run(self) -> None:
         project = self.project(m0001_users=USERS, m0002_notes=NOTES)
         self.assertEqual(project.json("list")["pending"], 2)

@@ -282,7 +282,9 @@ TEST(NetEffect, OfATransactionRaisesNoAlarm) {
   const std::string use = "ALTER TABLE users ALTER feeling SET DEFAULT 'x';";
   EXPECT_THAT(findings_of("BEGIN;" + add + "COMMIT; BEGIN;" + use + "COMMIT"), IsEmpty());
   EXPECT_THAT(findings_of(add + "BEGIN;" + use + "COMMIT"), IsEmpty());
-  EXPECT_THAT(findings_of(add + "COMMIT;" + use), ElementsAre("transaction-control"));
+  EXPECT_THAT(findings_of(add + "COMMIT;" + use), IsEmpty());
+  EXPECT_THAT(findings_of("CREATE TABLE parcels (id bigint);" + add + "COMMIT;" + use),
+              ElementsAre("transaction-control"));
   EXPECT_THAT(findings_of("BEGIN;" + add + use + "COMMIT; ANALYZE users"), Contains("enum-value-in-use"));
 }
 

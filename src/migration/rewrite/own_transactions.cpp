@@ -45,12 +45,12 @@ class TransactionSplitter {
     chunks_ = cut_chunks(options_.dialect, migration_.up.text, statements_);
     if (auto separable = check_separable(); !separable) return std::unexpected(separable.error());
     for (std::size_t first = 0, end = 0; first < statements_.size(); first = end) {
-      const bool block = starts_with_kind(analyses_[first], ActionKind::kBegin);
       end = first + 1;
       while (end < statements_.size() && !starts_with_kind(analyses_[end], ActionKind::kBegin) &&
              !starts_with_kind(analyses_[end - 1], ActionKind::kCommit)) {
         ++end;
       }
+      const bool block = starts_with_kind(analyses_[end - 1], ActionKind::kCommit);
       if (auto added = add_parts(first, end, block); !added) return std::unexpected(added.error());
     }
     if (!rewritten_ && result_.parts.front().stage == result_.parts.back().stage) {

@@ -196,9 +196,9 @@ class File {
   // Whether the file runs outside our transaction, because it is marked so or has its own transactions.
   [[nodiscard]] bool runs_as_written() const {
     const Script& script = migration_.up;
-    const bool begins = std::ranges::any_of(
-        analyses_, [](const Analysis& analysis) { return analysis.actions.front().kind == ActionKind::kBegin; });
-    if (script.no_transaction || !begins) return script.no_transaction;
+    const bool commits = std::ranges::any_of(
+        analyses_, [](const Analysis& analysis) { return analysis.actions.front().kind == ActionKind::kCommit; });
+    if (script.no_transaction || !commits) return script.no_transaction;
     const auto mode = transaction_mode(options_.dialect, script, statements_, analyses_);
     return mode && !mode->atomic;
   }

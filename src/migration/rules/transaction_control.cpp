@@ -30,7 +30,7 @@ const Rule kTransactionControl{
     .sqlite = true,
     .triggers =
         "BEGIN, COMMIT or ROLLBACK in a migration that runs in one transaction, unless a plain BEGIN and COMMIT "
-        "enclose the whole file.",
+        "enclose the whole file. A COMMIT that follows only ALTER TYPE ... ADD VALUE is allowed.",
     .why =
         "A COMMIT ends the transaction that protects the migration. A later failure would leave it partly applied and "
         "missing from the history.",

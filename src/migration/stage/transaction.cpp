@@ -61,18 +61,24 @@ bool is_plain_set(const Statement& statement, const Analysis& analysis) {
   return first.is("SET") && !second.is("LOCAL") && !second.is("TRANSACTION") && !second.is("CONSTRAINTS");
 }
 
-// Whether the file has its own complete transactions, possibly with other statements around them.
+// Whether the file has its own complete transactions, possibly with other statements around them. The COMMIT that
+// makes new enum values usable needs no BEGIN, because they are harmless on their own.
 bool has_whole_transactions(const std::vector<Analysis>& analyses) {
   bool open = false;
   bool any = false;
+  bool only_values = true;  // since the last COMMIT
+  bool any_value = false;   // likewise
   for (const Analysis& analysis : analyses) {
     const ActionKind kind = analysis.actions.front().kind;
     if (std::ranges::none_of(analysis.actions, ends_or_begins)) {
       if (open && analysis.in_transaction == InTransaction::kRefused) return false;
+      any_value = any_value || kind == ActionKind::kAddEnumValue;
+      only_values = only_values && kind == ActionKind::kAddEnumValue;
     } else if (kind == ActionKind::kBegin && !open) {
       open = any = true;
-    } else if (kind == ActionKind::kCommit && analysis.plain_wrapper && open) {
-      open = false;
+    } else if (kind == ActionKind::kCommit && analysis.plain_wrapper && (open || (any_value && only_values))) {
+      open = any_value = false;
+      any = only_values = true;
     } else {
       return false;
     }
