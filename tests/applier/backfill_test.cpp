@@ -164,7 +164,13 @@ class QueuedBackfill : public testing::Test {
  protected:
   QueuedBackfill() {
     add("CREATE TABLE orders (id int PRIMARY KEY, price int, cents int, note text, customer int);"
-        "CREATE TABLE rates (id int PRIMARY KEY, rate int); CREATE TABLE other (price int);");
+        "CREATE TABLE rates (id int PRIMARY KEY, rate int); CREATE TABLE other (price int);"
+        "CREATE TABLE copies (cents int); CREATE VIEW all_rates AS SELECT rate FROM rates;"
+        "CREATE VIEW paid AS SELECT cents AS c FROM orders; CREATE VIEW report AS SELECT c FROM paid;"
+        "CREATE MATERIALIZED VIEW kept AS SELECT c FROM report;"
+        "CREATE FUNCTION top() RETURNS int LANGUAGE sql AS 'SELECT max(c) FROM report';"
+        "CREATE PROCEDURE copy_all() LANGUAGE sql AS 'INSERT INTO copies SELECT cents FROM orders';"
+        "CREATE PROCEDURE raise_rates() LANGUAGE plpgsql AS 'BEGIN UPDATE rates SET rate = 2; END';");
     const std::string statement = "UPDATE orders SET cents = price * rate FROM rates WHERE cents IS NULL";
     add("-- syzygy:backfill background\n" + statement);
     for (const Migration& one : directory_) applied_.push_back({one.id, one.up.content, Stage::kPostDeploy});
@@ -210,6 +216,21 @@ TEST_F(QueuedBackfill, HoldsTheMigrationsThatDependOnIt) {
         "DO $$ BEGIN EXECUTE 'TRUNCATE orders'; END $$", "-- syzygy:depends 2\nCREATE TABLE x (a int)",
         "-- syzygy:depends none\nALTER TABLE orders DROP COLUMN price"}) {
     EXPECT_EQ(planned_with(text), "| 0003") << text;
+  }
+}
+
+TEST_F(QueuedBackfill, HoldsTheMigrationsThatDoNotNameItsColumn) {
+  for (const char* text :
+       {"INSERT INTO copies SELECT c FROM report", "INSERT INTO copies VALUES (top())", "CALL raise_rates()",
+        "CALL copy_all()", "REFRESH MATERIALIZED VIEW kept",
+        "DO $$ BEGIN INSERT INTO copies SELECT c FROM paid; END $$",
+        "CREATE VIEW v AS SELECT c FROM paid; INSERT INTO copies SELECT c FROM v; DROP VIEW v",
+        "CREATE TABLE archive AS TABLE orders", "CREATE TABLE archive AS SELECT to_jsonb(o) FROM orders o"}) {
+    EXPECT_EQ(planned_with(text), "| 0003") << text;
+  }
+  for (const char* text : {"INSERT INTO copies SELECT rate FROM all_rates", "CREATE VIEW v AS SELECT c FROM report",
+                           "-- syzygy:depends none\nINSERT INTO copies SELECT c FROM report"}) {
+    EXPECT_EQ(planned_with(text), "0003 |") << text;
   }
 }
 

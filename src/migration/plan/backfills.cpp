@@ -49,6 +49,7 @@ class BackfillUse {
   // this, for example to repair what makes the backfill fail.
   [[nodiscard]] std::string by_order(Dialect dialect, std::string_view statement, const Action& action) const {
     const auto uses_table = [&] { return "it uses table " + legible(backfill_.table.name); };
+    if (action.detail == ActionDetail::kReadInBody) return by_body(action);
     if (action.kind == ActionKind::kReplace) return by_object_change(action);
     if (action.kind == ActionKind::kAlterColumnType) return by_column_change(action);
     if (action.kind == ActionKind::kOpaque || action.kind == ActionKind::kUnknown) {
@@ -75,10 +76,23 @@ class BackfillUse {
     const auto target = [&](const ObjectName& relation) { return is_target(relation); };
     if (!is_target(action.object) && std::ranges::none_of(theirs.read, target)) return "";
     const auto read = [&](const std::string& column) { return theirs.words.contains(column); };
-    return backfill_.deletes || theirs.all_columns || std::ranges::any_of(backfill_.assigned, read) ? uses_table() : "";
+    // On PostgreSQL, a name can also stand for a whole row.
+    const bool stores = changes || action.detail == ActionDetail::kAsQuery;
+    const bool all_columns =
+        theirs.all_columns || (stores && dialect == Dialect::kPostgres && !columns_named_by(statement));
+    return backfill_.deletes || all_columns || std::ranges::any_of(backfill_.assigned, read) ? uses_table() : "";
   }
 
  private:
+  // Which columns a view or routine uses is not known. See bodies.h.
+  [[nodiscard]] std::string by_body(const Action& action) const {
+    if (action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kFunction) {
+      return "it uses " + legible(describe(action.object)) + ", which may read " + legible(backfill_.table.name);
+    }
+    const bool used = action.kind == ActionKind::kSelect ? is_target(action.object) : names(action.object);
+    return used ? "it uses table " + legible(action.object.name) + " through a view, function or block" : "";
+  }
+
   [[nodiscard]] bool is_target(const ObjectName& object) const { return object.name == backfill_.table.name; }
   // Whether the backfill refers to it as a relation.
   [[nodiscard]] bool names(const ObjectName& object) const {

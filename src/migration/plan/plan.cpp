@@ -9,6 +9,7 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/plan/bodies.h"
 #include "migration/plan/footprint.h"
 #include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_question.h"
@@ -59,13 +60,15 @@ bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.
 struct Read : ReadStatements {
   TransactionMode mode;
   Footprint footprint;
+  std::vector<Analysis> effects;  // with_bodies(), if it may have to wait for a backfill
 };
 
 Result<Read> read_script(const PlanRequest& request, const Script& script) {
   const Dialect dialect = request.dialect;
   auto statements = statements_of(dialect, script);
   if (!statements) return std::unexpected(statements.error());
-  Read read{read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}};
+  Read read{
+      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
   auto mode = transaction_mode(dialect, script, read.statements, read.analyses);
   if (!mode) return std::unexpected(mode.error());
@@ -416,6 +419,7 @@ class Planner {
     if (request_.stage != PlanStage::kAll || may_wait_) {
       read.footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
+    if (may_wait_) read.effects = with_bodies(request_.dialect, read.statements, named, schema_);
     // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
     if (analyses.size() != read.statements.size()) return {};
     if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
@@ -647,7 +651,7 @@ class Planner {
   bool waits_for_backfill(const Pending& pending, const Footprint& footprint) {
     if (!may_wait_) return false;
     const Migration& migration = *pending.migration;
-    auto dependency = dependents_.find(request_.dialect, migration, pending.read.statements, pending.read.analyses);
+    auto dependency = dependents_.find(request_.dialect, migration, pending.read.statements, pending.read.effects);
     if (const auto obstacle = dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_)) {
       const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
       dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
@@ -669,7 +673,7 @@ class Planner {
       BackfillDependents of_this;
       of_this.add(request_.dialect, step.step.id, statement, step.backfill->by);
       return std::ranges::none_of(later, [&](const Pending& one) {
-        return of_this.find(request_.dialect, *one.migration, one.read.statements, one.read.analyses).has_value();
+        return of_this.find(request_.dialect, *one.migration, one.read.statements, one.read.effects).has_value();
       });
     }
     dependents_.add(request_.dialect, step.step.id, statement, step.backfill->by);
