@@ -243,6 +243,29 @@ class OnPostgres(BackfillTest):
                 self.expect(0, self.local())
                 self.assertEqual(self.counts(), counts)
 
+    def test_a_worker_does_not_resume_with_the_statement_that_is_being_replaced(self) -> None:
+        self.prepare(orders(100), m0002_fill=BACKGROUND)
+        self.expect(0, self.local())
+        self.kill_after_30_rows("backfill", "run", "--database", self.at.database)
+        self.at.write(m0002_fill=BACKGROUND.replace("+ 1", "+ 10"))
+        self.follow_advice(self.expect(65, self.local()), "syzygy backfill resume")
+        worker = self.worker()
+        wait_until("it waits for the edit", lambda: "brings the edited statement" in worker.output())
+        self.expect(0, self.local())
+        self.assertEqual(worker.wait(), 0, worker.output())
+        self.assertEqual(self.counts(), [1, 10])
+
+    def test_a_migration_that_reads_through_a_view_waits(self) -> None:
+        self.prepare(
+            orders(50) + "CREATE VIEW counted AS SELECT n AS c FROM orders; CREATE TABLE copies (c integer);", m0002_fill=BACKGROUND
+        )
+        self.at.write(m0003_copy="INSERT INTO copies SELECT c FROM counted;")
+        run = self.at.start(*self.local_command(), name="round")
+        wait_until("it waits", lambda: "waits for backfill 0002_fill" in run.output())
+        self.expect(0, self.backfill("run"))
+        self.assertEqual(run.wait(), 0, run.output())
+        self.assertEqual(self.sql("SELECT DISTINCT c FROM copies"), [1])
+
     def test_a_started_backfill_can_move_to_the_background_and_back(self) -> None:
         self.at = self.site(self.on_postgres, m0001_schema=orders(100))
         self.expect(0, self.at.alone())

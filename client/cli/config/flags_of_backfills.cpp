@@ -56,7 +56,7 @@ Exit codes: 0 complete, nothing queued, or --for has passed; 65 unknown migratio
   add_actor(*add("pause", "Stop a backfill's batches until it is resumed", R"(0042 --reason "peak hours")").second, s);
   auto [resume, resume_flags] = add("resume", "Continue a paused or cancelled backfill at its cursor", "0042");
   resume->add_flag("--edited", args.edited,
-                   "Also let the next syzygy migrate continue at the cursor with the file's edited statement");
+                   "Continue only when the next syzygy migrate brings the file's edited statement");
   add_actor(*resume_flags, s);
   add_actor(
       *add("cancel", "Give up a backfill; the rows that it changed stay changed", R"(0042 --reason "wrong formula")")

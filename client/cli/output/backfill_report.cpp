@@ -59,7 +59,9 @@ std::string backfill_cause(const BackfillRecord& backfill, const CommandFlags& f
     case BackfillState::kThrottled:
       return "Waiting: " + shown(backfill.throttle.detail);
     case BackfillState::kPaused:
-      return "Paused" + by_operator(backfill) + ". To continue, run: " + resume;
+      if (!backfill.edit_accepted) return "Paused" + by_operator(backfill) + ". To continue, run: " + resume;
+      return "Paused" + by_operator(backfill) +
+             " until the next syzygy migrate brings the edited statement. To continue with the old one, run: " + resume;
     case BackfillState::kFailed:
       return "The last batch failed, and must be fixed first: " + shown(backfill.error) + "\n" + start;
     case BackfillState::kCancelled:

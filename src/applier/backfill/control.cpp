@@ -23,8 +23,9 @@ Result<void> GuardedTarget::control_backfill(const StepId& id, const BackfillDec
     if (!seen) return std::unexpected(seen.error());
     if (!*seen) return false;
     BackfillRecord& record = **seen;
-    record.control = decision.control;
-    record.edit_accepted = record.edit_accepted || decision.accept_edit;
+    // Until a round has stored the edited statement, a worker would continue with the old one.
+    record.control = decision.accept_edit ? BackfillControl::kPause : decision.control;
+    record.edit_accepted = decision.accept_edit;
     record.changed_by = decision.who;
     record.reason = decision.reason;
     const std::string_view verb = decision.control == BackfillControl::kRun ? "resume" : to_string(decision.control);

@@ -125,7 +125,8 @@ class GuardedTarget::BackfillStep {
     }
   }
 
-  // An operator's pause outlasts a restart. So does a cancellation, unless the statement has been replaced.
+  // An operator's pause outlasts a restart. So do a cancellation and the wait for an edit, unless the statement has
+  // been replaced.
   Ended read_earlier() {
     return patiently([&]() -> Sql<void> {
       const auto exists = target_.backfills_.exists();
@@ -137,7 +138,7 @@ class GuardedTarget::BackfillStep {
       if (!earlier_) return {};
       record_.revision = earlier_->revision + 1;
       const bool same = same_tokens(db_.backfilling().dialect(), earlier_->statement, record_.statement);
-      if (earlier_->control == BackfillControl::kCancel && !same) return {};
+      if ((earlier_->control == BackfillControl::kCancel || earlier_->edit_accepted) && !same) return {};
       record_.control = earlier_->control;
       record_.changed_by = earlier_->changed_by;
       record_.reason = earlier_->reason;
