@@ -563,7 +563,9 @@ Result<void> SqliteStore::live_as(const std::string& epoch) {
   if (auto settled = settle(); !settled) return settled;
   const std::string sql = fmt::format("UPDATE meta SET epoch = '{}', checksum = '{}'", epoch, epoch_checksum(epoch));
   if (epoch.find_first_not_of("0123456789abcdef") != std::string::npos)
-    return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID", "An epoch must be 32 hexadecimal digits.");
+    return failure(ErrorCode::kInvalidArgument, "STORE_CHANGE_INVALID",
+                   "The epoch was not set, because it is not 32 hexadecimal digits. This is a bug; report it with the "
+                   "daemon's version and log.");
   if (auto set = files_->writer->execute(sql.c_str()); !set) return set;
   files_->epoch = epoch;
   return note_epoch(files_->directory, epoch);
