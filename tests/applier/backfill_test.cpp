@@ -110,7 +110,10 @@ TEST(KeyChoice, TakesTheFirstKeyThatNothingSets) {
   };
   EXPECT_EQ(choose("UPDATE t SET n = id", "BEGIN IF NEW.id = 1 THEN NEW.n := 2; END IF; END"), "id");
   EXPECT_EQ(choose("UPDATE t SET id = 1", ""), "a, b");
-  EXPECT_EQ(choose("UPDATE t SET n = 1", "BEGIN UPDATE public.t x SET n = 1, id = 2; END"), "a, b");
+  EXPECT_EQ(choose("UPDATE t SET n = 1", "BEGIN UPDATE public.t x SET m = 1, id = 2; END"), "a, b");
+  EXPECT_THAT(choose("DELETE FROM t WHERE children = 0",
+                     "BEGIN UPDATE t SET children = children - 1 WHERE id = OLD.parent; END"),
+              HasSubstr("column children, which the trigger tr may change in other rows"));
   EXPECT_THAT(choose("UPDATE t SET b = 1", "BEGIN NEW.id = 2; END"),
               HasSubstr("the trigger tr sets the key column id"));
 }

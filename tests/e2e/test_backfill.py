@@ -347,6 +347,10 @@ class OnSqlite(OnPostgres):
         os.close(terminal)
         self.assertIn(b"0002 [###-----------------] 16.0%", os.read(controller, 65536))
 
+    def test_a_trigger_that_changes_the_rows_of_later_batches_is_refused(self) -> None:
+        self.prepare(orders(5) + "CREATE TRIGGER chain AFTER DELETE ON orders BEGIN UPDATE orders SET n = 1 WHERE id = old.id + 1; END;")
+        self.refused("DELETE FROM orders WHERE id = 1 OR n = 1;", "the trigger chain may change in other rows")
+
     def test_keys_of_every_storage_class_and_with_nul(self) -> None:
         self.prepare(
             """CREATE TABLE orders (k PRIMARY KEY, n integer DEFAULT 0);

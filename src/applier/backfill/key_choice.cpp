@@ -35,6 +35,21 @@ std::string why_not_in_batches(const BatchedStatement& statement, const TableFac
   return "";
 }
 
+// A trigger that updates its own table may do so in the rows of a later batch, as a counter in a parent row does.
+std::string why_not_with_trigger(Dialect dialect, const BatchedStatement& statement,
+                                 const TableFacts::Trigger& trigger) {
+  const SqlReferences references = references_of(dialect, trigger.code);
+  if (std::ranges::find(references.changed, statement.table.name, &ObjectName::name) == references.changed.end())
+    return "";
+  for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
+    if (!statement.references.words.contains(column) && !statement.references.all_columns) continue;
+    return "it uses column " + column + ", which the trigger " + trigger.name +
+           " may change in other rows, so each batch would see the changes of the earlier ones. Remove the marker, or "
+           "the trigger";
+  }
+  return "";
+}
+
 }  // namespace
 
 std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect, const BatchedStatement& statement,
@@ -44,6 +59,8 @@ std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect,
   std::map<std::string, std::string> set_by;
   for (const std::string& column : statement.assigned) set_by.emplace(column, "it");
   for (const TableFacts::Trigger& trigger : table.triggers) {
+    if (std::string why = why_not_with_trigger(dialect, statement, trigger); !why.empty())
+      return std::unexpected(std::move(why));
     for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
       set_by.emplace(column, "the trigger " + trigger.name);
     }
