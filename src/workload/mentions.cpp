@@ -79,7 +79,10 @@ class MentionReader {
     }
   }
 
-  [[nodiscard]] bool reads_only_catalog() const { return catalog_ && !user_routine_ && mentions_.tables.empty(); }
+  // A WITH query may have the name of the table that it reads, and syntax such as TRIM calls a function of the catalog.
+  [[nodiscard]] bool reads_only_catalog() const {
+    return !user_routine_ && mentions_.tables.empty() && (catalog_table_ || (catalog_routine_ && relations_.empty()));
+  }
 
  private:
   void read_names(std::string_view key, const JsonValue& node) {
@@ -91,7 +94,7 @@ class MentionReader {
       if (key == "rel") {  // INTO, or CREATE TABLE AS
         mentions_.created.insert(name);
       } else if (is_system_name(schema, name)) {
-        catalog_ = true;
+        catalog_table_ = true;
       } else {
         relations_.emplace(alias.empty() ? name : alias, name);
         if (postgres::child(node, "alias").contains("colnames")) mentions_.columns.insert({name, ""});
@@ -104,7 +107,7 @@ class MentionReader {
         (routine ? mentions_.routines : mentions_.relations).insert(name.name);
         user_routine_ = user_routine_ || (routine && !volatility_of(name.name));
       } else if (routine) {
-        catalog_ = true;
+        catalog_routine_ = true;
       }
     } else if (key == "alias") {
       mentions_.labels.insert(postgres::text(node, "aliasname"));
@@ -210,7 +213,8 @@ class MentionReader {
   Mentions& mentions_;
   std::set<std::pair<std::string, std::string>> relations_;  // alias and name
   Mentions::Names queries_;                                  // of WITH
-  bool catalog_ = false;
+  bool catalog_table_ = false;
+  bool catalog_routine_ = false;
   bool user_routine_ = false;
 };
 

@@ -157,6 +157,7 @@ TEST(Mentions, RecogniseInternalStatements) {
   EXPECT_TRUE(mentions_of("WITH found AS (SELECT 1 FROM pg_catalog.pg_locks) SELECT count(*) FROM found").internal);
   EXPECT_FALSE(mentions_of("SELECT pg_catalog.now(), note_of(1)").internal);
   EXPECT_FALSE(mentions_of("SELECT 1 FROM pg_catalog.pg_class, orders").internal);
+  EXPECT_FALSE(mentions_of("WITH orders AS (SELECT note FROM public.orders) SELECT trim(note) FROM orders").internal);
   EXPECT_EQ(shape_of("update t set a = 'x', b = true"), shape_of("UPDATE t SET a = $1, b = $2"));
 }
 
