@@ -16,6 +16,7 @@ namespace {
 
 constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
 constexpr const char* kCommitsItself = "it commits its own transactions, so its effects cannot be confined";
+constexpr int kNestedStringsMax = 4;
 
 bool is_one_of(const Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
@@ -38,6 +39,32 @@ bool is_generated_block(std::string_view text) {
   return read_validation(text).has_value() || read_backfill(text).has_value();
 }
 
+bool acts_outside(std::string_view function) {
+  return function == "dblink" || function == "dblink_exec" || function.starts_with("dblink_connect") ||
+         function == "lo_export" || function == "pg_reload_conf" || function == "pg_terminate_backend" ||
+         function == "pg_cancel_backend" || function == "pg_stat_statements_reset" ||
+         function.starts_with("pg_stat_reset") ||
+         (function.starts_with("pg_") && function.ends_with("_replication_slot"));
+}
+
+// Also reads the strings in `code`, down to `depth` levels, because they may be bodies or dynamic SQL.
+bool calls_outside(std::string_view code, int depth) {
+  Lexer lexer(Dialect::kPostgres, code);
+  Lexeme previous;
+  while (const auto token = lexer.next_visible()) {
+    const bool after_name = previous.kind == LexemeKind::kWord || previous.kind == LexemeKind::kQuotedName;
+    if (token->kind == LexemeKind::kOpen && after_name && acts_outside(name_of(Dialect::kPostgres, previous))) {
+      return true;
+    }
+    if (depth > 0 && token->kind == LexemeKind::kString) {
+      // string_value() does not decode E'...', which is read as written.
+      if (calls_outside(string_value(*token).value_or(std::string(token->text.substr(2))), depth - 1)) return true;
+    }
+    previous = *token;
+  }
+  return false;
+}
+
 // What a rollback would not undo, or what names an object that only production has. Without user mappings, foreign
 // tables cannot be written.
 bool is_known_to_reach_outside(std::string_view text) {
@@ -45,20 +72,15 @@ bool is_known_to_reach_outside(std::string_view text) {
   const Lexeme first = lexer.next_visible().value_or(Lexeme{});
   const Lexeme second = lexer.next_visible().value_or(Lexeme{});
   const Lexeme third = lexer.next_visible().value_or(Lexeme{});
-  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
+  const bool creates_table = first.is("CREATE") && (second.is("TABLE") || third.is("TABLE"));  // AS runs a query
+  if (is_one_of(first, {"CREATE", "ALTER", "DROP"}) && !creates_table) {
     return is_one_of(second, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
            (second.is("USER") && third.is("MAPPING"));
   }
   if (first.is("COPY") || (first.is("PREPARE") && second.is("TRANSACTION"))) return true;
   if (is_one_of(first, {"COMMIT", "ROLLBACK"})) return second.is("PREPARED");
   if (is_one_of(first, {"COMMENT", "GRANT", "REVOKE"})) return false;
-  std::string folded(text);
-  std::ranges::transform(folded, folded.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-  const auto calls = {
-      "dblink(",   "dblink_exec",    "dblink_connect",       "_replication_slot(", "pg_stat_reset",
-      "lo_export", "pg_reload_conf", "pg_terminate_backend", "pg_cancel_backend",  "pg_stat_statements_reset"};
-  return std::ranges::any_of(calls, [&](const char* call) { return folded.contains(call); });
+  return calls_outside(text, kNestedStringsMax);
 }
 
 void add_roles(const std::vector<Action>& actions, std::set<std::string>& named, std::set<std::string>& created) {

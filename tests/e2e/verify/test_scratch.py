@@ -68,6 +68,8 @@ class ScratchServerTest(VerifyCase):
             f"CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 port={self.server.port}' PUBLICATION p WITH (connect = false)",
             f"COPY users TO '{self.root}/copied'",
             f"SELECT dblink_exec('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'ALTER SEQUENCE touched RENAME TO t')",
+            f"DO $$ BEGIN PERFORM FROM dblink ('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int); END $$",
+            f"CREATE TABLE fetched AS SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int)",
             "DO $$ BEGIN EXECUTE 'ALTER DATABASE ' || 'other OWNER TO resident'; END $$",
             "DO $$ BEGIN COMMIT; ALTER ROLE resident SUPERUSER; END $$",
         )
@@ -84,6 +86,10 @@ class ScratchServerTest(VerifyCase):
         report = self.report(*self.exported(QUERY), code=1)
         self.assertEqual([(one["migration"], one["line"]) for one in report["findings"]], [("0003", 3)])
         self.assertEqual(len([line for line in report["assumptions"] if "was skipped" in line]), len(outside) + 1, report["assumptions"])
+
+    def test_a_word_that_is_not_a_call_skips_nothing(self):
+        self.migrations(TABLE, PRE + "DO $$ BEGIN /* was filled by dblink_exec() */ ALTER TABLE users RENAME name TO solo_export; END $$;")
+        self.assertEqual(self.found(*self.exported(QUERY), code=1), [("broken-query", "0002", 2)])
 
     def test_no_workload_statement_is_executed(self):
         # A notice from the function would reach the server's log, whatever becomes of the transaction.
