@@ -135,7 +135,8 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
 
 std::optional<Error> refuses_other_schema(const std::string& place, const TargetOptions& options,
                                           const Snapshot& snapshot) {
-  if (!snapshot.other_schema) return std::nullopt;
+  // For a history that records no schema, see emptied_schema.h.
+  if (!snapshot.other_schema || snapshot.other_schema->recorded.empty()) return std::nullopt;
   const std::string recorded = legible(snapshot.other_schema->recorded);
   const std::string current = legible(snapshot.other_schema->current);
   if (const std::string& ours = snapshot.other_schema->outlived_in; !ours.empty()) {

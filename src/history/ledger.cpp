@@ -195,6 +195,13 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
                visibility->has_tables("w.schema") + " from (" + last_schema_sql() + ") a, (" +
                visibility->working_schema() + ") w",
            {application_}});
+      // The working schema, if none is recorded and the search path has no tables: see applier/emptied_schema.h.
+      queries.push_back(
+          {"select w.schema from (select coalesce(nullif(s.schema, ''), 'public') as schema, s.path from (" +
+               visibility->working_schema() + ") s) w where not exists (" + last_schema_sql() +
+               ") and not exists (select from pg_catalog.unnest(w.path || w.schema) as p (name) where " +
+               visibility->has_tables("p.name") + ")",
+           {application_}});
     }
   }
   auto all = db_.query_all(queries);
@@ -222,6 +229,11 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
     auto other = compare_schemas(rows[8], !contents.begun.empty());
     if (!other) return std::unexpected(other.error());
     contents.other_schema = std::move(*other);
+    if (!rows[9].empty() && contents.begun.empty()) {
+      std::string ours = t("");
+      ours.pop_back();  // the dot
+      contents.other_schema = OtherSchema{"", rows[9][0][0], false, std::move(ours)};
+    }
   }
   return contents;
 }

@@ -12,6 +12,7 @@ TRIPS = "CREATE TABLE trips (id int, day date);\n"
 INDEX = "CREATE INDEX trips_day ON trips (day);\n"
 STOPS = "CREATE TABLE stops (id int);\n"
 LOCAL = ("migrate", "--local")
+FORGET_SCHEMA = "DELETE FROM syzygy.audit WHERE what = 'schema'"  # earlier releases did not record it
 
 
 def client(program: str, *arguments: str, text: str = "") -> str:
@@ -121,6 +122,32 @@ class Copies(ProjectTest):
         project.sql(project.run(*migrate).err.rsplit("with: ", 1)[1])
         self.ends(0, project.run(*migrate), "1 applied")
         self.assertEqual(self.tables(project.site), ["trips"])
+
+    def test_a_dropped_schema_is_refused_under_the_history_of_an_earlier_release(self) -> None:
+        project = self.project(True, m0001_trips=TRIPS, m0002_rename="ALTER TABLE trips RENAME TO journeys;")
+        self.ends(0, project.run(*LOCAL))
+        project.sql(FORGET_SCHEMA)
+        self.ends(0, project.run(*LOCAL), "nothing to do")
+        for reset in ("DROP SCHEMA public CASCADE", "CREATE SCHEMA public"):
+            project.sql(reset)
+            for command in (LOCAL, ("list",)):
+                self.ends(65, project.run(*command), "tables in schema public are gone")
+        project.sql(project.run(*LOCAL).err.rsplit("with: ", 1)[1])
+        self.ends(0, project.run(*LOCAL), "2 applied")
+
+    def test_the_history_of_an_earlier_release_may_leave_the_schema_empty(self) -> None:
+        for removal in (
+            "DROP TABLE trips;",
+            "DO $$ BEGIN EXECUTE 'DROP TABLE trips'; END $$;",
+            "CREATE SCHEMA s; ALTER TABLE trips SET SCHEMA s; CREATE TABLE s.t ();",
+        ):
+            with self.subTest(removal):
+                project = self.project(True, m0001_trips=TRIPS, m0002_remove=removal)
+                self.ends(0, project.run(*LOCAL))
+                project.sql(FORGET_SCHEMA)
+                self.ends(0, project.run(*LOCAL), "nothing to do")
+                (project.dir / "0002_remove.sql").unlink()  # an older image
+                self.ends(0, project.run(*LOCAL), "nothing to do")
 
     def test_migrations_may_leave_the_schema_empty(self) -> None:
         project = self.project(True, m0001_trips=TRIPS, m0002_drop="DROP TABLE trips;", m0003_own="CREATE SCHEMA s; CREATE TABLE s.t ();")

@@ -23,8 +23,10 @@ Result<Lack> HistoryReader::look() {
   if (auto refusal = migration::refuses_other_name(target_->describe(), options_, snapshot->target))
     return std::unexpected(*refusal);
   // An application may read the schema without having it first on its path.
-  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->outlived_in.empty()))
-    return std::unexpected(*migration::refuses_other_schema(target_->describe(), options_, *snapshot));
+  if (const auto& other = snapshot->other_schema; other && (other->excluded || !other->outlived_in.empty())) {
+    if (auto refusal = migration::refuses_other_schema(target_->describe(), options_, *snapshot))
+      return std::unexpected(*refusal);
+  }
   match_history(directory_, migration::applied_steps(*snapshot));
   if (auto refusal =
           migration::refuses_unadopted(*snapshot, migration::known_steps(directory_), options_.command_flags))

@@ -9,6 +9,7 @@
 
 #include "address/address.h"
 #include "address/postgres.h"
+#include "applier/emptied_schema.h"
 #include "base/name.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
@@ -260,6 +261,8 @@ Result<void> Migrations::accept_history(const migration::Snapshot& snapshot) {
     return std::unexpected(*refusal);
   }
   if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
+  if (auto refusal = migration::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
+    return std::unexpected(*refusal);
   if (auto refusal = migration::refuses_unadopted(snapshot, known(), options_.command_flags))
     return std::unexpected(*refusal);
   return {};
