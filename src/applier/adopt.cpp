@@ -27,6 +27,48 @@ std::string only_readable(const std::vector<ForeignHistory>& foreign) {
   return theirs.tool + "'s " + theirs.table;
 }
 
+// Records `steps` in the table of the directory's own tool if that is empty, as in a schema-only copy, and returns the
+// histories as they then are. A table that refuses a row stays empty. REQUIRES: a transaction; `steps` is not empty.
+Sql<std::vector<ForeignHistory>> fill_empty_table(Driver& db, const TargetOptions& options,
+                                                  const std::vector<ForeignHistory>& foreign,
+                                                  const std::vector<KnownStep>& directory,
+                                                  const std::vector<KnownStep>& steps, const std::string& who) {
+  if (!options.new_table) return foreign;
+  const NewTable& own = *options.new_table;
+  const auto of_tool = [&](const ForeignHistory& one) { return one.refuses && one.tool == own.tool; };
+  if (std::ranges::count_if(foreign, of_tool) != 1) return foreign;
+  const ForeignHistory& theirs = *std::ranges::find_if(foreign, of_tool);
+  if (!records_nothing(theirs) || !theirs.table.contains(own.name)) return foreign;
+  const auto exists = db.has_table(own.spelled);
+  if (!exists) return std::unexpected(exists.error());
+  if (!*exists) return foreign;
+
+  ForeignWrite rows;
+  rows.warning = "could not fill " + theirs.table;
+  // goose and tern create their tables with a first row.
+  if (!own.create.empty() && own.create.back().starts_with("insert ")) {
+    const auto any = db.query("select 1 from " + theirs.table + " limit 1");
+    if (!any) return std::unexpected(any.error());
+    if (any->empty()) rows.queries.push_back({own.create.back()});
+  }
+  const KeptTable kept{theirs.tool, theirs.table};
+  std::vector<StepId> applied;
+  for (const KnownStep& one : steps) {
+    applied.push_back(one.id);
+    if (theirs.cumulative && applied.size() < steps.size()) continue;
+    const Step step{one.id, Direction::kUp, Stage::kPreDeploy, one.content, true};
+    for (Query& query : queries_to_keep(db, kept, step, directory, applied, Duration{0}, who)) {
+      rows.queries.push_back(std::move(query));
+    }
+  }
+  if (rows.queries.empty()) return foreign;
+  const RunOptions waits{};  // must outlive the deferred write
+  if (auto written = db.write_foreign(rows, waits); !written) return std::unexpected(written.error());
+  const auto candidates = db.query_all({foreign_candidates(db)});
+  if (!candidates) return std::unexpected(candidates.error());
+  return read_foreign(db, candidates->front(), options.schemas);
+}
+
 }  // namespace
 
 Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
@@ -63,6 +105,11 @@ Result<Adoption> GuardedTarget::adopt(const std::vector<KnownStep>& directory, c
     for (const KnownStep& step : *steps) {
       if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
       adoption.adopted.push_back(step.id);
+    }
+    if (at && !steps->empty()) {
+      auto filled = fill_empty_table(*db_, options_, snap->foreign, directory, *steps, std::string(who));
+      if (!filled) return std::unexpected(filled.error());
+      snap->foreign = std::move(*filled);
     }
     // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
     const ForeignHistory* source =

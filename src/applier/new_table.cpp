@@ -15,6 +15,14 @@ Sql<void> GuardedTarget::prepare_database(const RunOptions& waits) {
 
 Sql<void> GuardedTarget::make_new_table(const RunOptions& waits) {
   const NewTable& table = *options_.new_table;
+  if (table.create.empty()) {
+    if (waits.on_warning) {
+      waits.on_warning("a migration creates " + table.tool + "'s table " + table.name +
+                       " or its schema, so Syzygy does not record migrations there. Do not run " + table.tool +
+                       " on this database, because it would apply them again");
+    }
+    return {};
+  }
   // An earlier attempt at this step may have been rolled back.
   const auto fence = ledger_.fence();
   if (!fence) return std::unexpected(fence.error());

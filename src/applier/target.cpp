@@ -126,6 +126,15 @@ std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vect
                       "one: " +
                       adopt_at("ID") + ").");
   }
+  if (records_nothing(*theirs)) {
+    return refuse(
+        *theirs, "HISTORY_NOT_ADOPTED",
+        "This database has the history of " + theirs->tool + " (" + theirs->table +
+            "), which lists no migration, and Syzygy's history is empty too. If the database was loaded from a "
+            "dump, name the last migration that it has: " +
+            adopt_at("ID") + "\nIf no migration is applied, run: " + suggest(suggested::kHistoryAdopt, flags) +
+            " (if that table belongs to another application: " + adopt_at("zero") + ").");
+  }
   return refuse(*theirs, "HISTORY_NOT_ADOPTED",
                 "This database has the history of " + theirs->tool + " (" + theirs->table +
                     "), and Syzygy's history is empty, so every migration would be applied again. To import it, run: " +

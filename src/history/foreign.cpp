@@ -143,6 +143,11 @@ Sql<std::vector<ForeignHistory>> read_foreign(Driver& db, const Rows& candidates
   return histories;
 }
 
+bool records_nothing(const ForeignHistory& theirs) {
+  return theirs.readable && !theirs.dirty && theirs.versions.empty() && theirs.rows.empty() &&
+         theirs.repeatables.empty() && theirs.baseline.empty();
+}
+
 bool may_be_of_sql_files(const ForeignHistory& theirs) {
   const ForeignTool* tool = foreign_tool(theirs.tool);
   return tool == nullptr || tool->runs_sql_files;

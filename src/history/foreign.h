@@ -31,6 +31,9 @@ Result<std::vector<KnownStep>> plan_adoption(const std::vector<ForeignHistory>& 
 const ForeignHistory* that_says(const std::vector<ForeignHistory>& foreign, const std::vector<KnownStep>& directory,
                                 const std::vector<StepId>& adopted);
 
+// Whether the table was read and lists no migration, as in a schema-only copy.
+bool records_nothing(const ForeignHistory& theirs);
+
 // False for a tool whose migrations are programs (Rails, Django), never a directory of SQL files.
 bool may_be_of_sql_files(const ForeignHistory& theirs);
 

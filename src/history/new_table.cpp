@@ -136,7 +136,7 @@ std::optional<NewTable> new_table_for(const Project& project, const std::vector<
     return creates_object(dialect, one.up.text, "TABLE", table.name) ||
            creates_object(dialect, one.up.text, "SCHEMA", schema);
   });
-  if (created_by_migration) return std::nullopt;
+  if (created_by_migration) return table;
   if (!schema.empty()) table.create.push_back("create schema if not exists " + std::string(schema));
   table.create.push_back("create table " + table.spelled + " (" + std::string(columns) + ")");
   if (!found->first_row.empty()) {

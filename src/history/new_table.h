@@ -12,8 +12,8 @@
 
 namespace syzygy::migration {
 
-// nullopt if the format is not certain or has no table, or if a migration creates the table itself, as a dump does.
-// `has_search_path`: the database URL sets one.
+// nullopt if the format is not certain or has no table. `create` is empty if a migration creates the table or its
+// schema itself, as a dump does. `has_search_path`: the database URL sets one.
 std::optional<NewTable> new_table_for(const Project& project, const std::vector<Migration>& directory, Dialect dialect,
                                       bool has_search_path);
 

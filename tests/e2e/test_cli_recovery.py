@@ -110,6 +110,36 @@ class Copies(ProjectTest):
                 self.ends(0, copy.shell(adopt.replace("--at ID", "--at 0002")), "adopted 2 migrations")
                 self.ends(0, copy.run("migrate", *copy.coordination()), "1 applied")
 
+    def test_a_schema_only_copy_gets_the_rows_of_goose(self) -> None:
+        files = {"m0001_trips": f"-- +goose Up\n{TRIPS}", "m0002_index": f"-- +goose Up\n{INDEX}"}
+        for postgres in (False, True):
+            with self.subTest(postgres=postgres):
+                copy = self.project(postgres, **files)
+                self.ends(0, copy.run(*LOCAL))
+                copy.sql("DELETE FROM goose_db_version")
+                for table in ["SCHEMA syzygy CASCADE"] if postgres else [f"TABLE {t}" for t in self.tables(copy.site) if "syzygy_" in t]:
+                    copy.sql(f"DROP {table}")
+                copy.site.write(m0003_stops=f"-- +goose Up\n{STOPS}")
+                adopt = self.suggestion(self.ends(65, copy.run(*LOCAL)), "history adopt")
+                self.ends(0, copy.shell(adopt.replace("--at ID", "--at 0002")), "adopted 2 migrations", "will keep that table")
+                self.ends(0, copy.run(*LOCAL), "1 applied")
+                self.assertEqual(copy.sql("SELECT version_id FROM goose_db_version ORDER BY id"), [(0,), (1,), (2,), (3,)])
+
+    def test_an_empty_table_that_is_not_filled_gets_a_warning(self) -> None:
+        project = self.project(m0001_trips=TRIPS)
+        project.sql(TRIPS)
+        project.sql("CREATE TABLE schema_migrations (version varchar PRIMARY KEY)")
+        self.ends(0, project.run("history", "adopt", "--at", "0001"), "schema_migrations stays empty")
+        self.assertEqual(project.sql("SELECT * FROM schema_migrations"), [])
+
+    def test_a_baseline_that_creates_the_tools_table(self) -> None:
+        table = "CREATE TABLE schema_migrations (version varchar PRIMARY KEY);"
+        new, copy = (self.project(True, m0001_dump=f"-- migrate:up\n{table}") for _ in range(2))
+        self.ends(0, new.run(*LOCAL), "Do not run dbmate")
+        copy.sql(table)
+        self.ends(0, copy.run("history", "adopt", "--at", "0001"), "will keep that table")
+        self.assertEqual(copy.sql("SELECT version FROM schema_migrations"), [("0001",)])
+
     def test_a_dropped_schema_is_refused_until_the_history_is_dropped_too(self) -> None:
         project = self.project(True, m0001_trips=TRIPS)
         migrate = ("migrate", *project.coordination())

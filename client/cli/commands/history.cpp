@@ -14,6 +14,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/migrations.h"
+#include "history/foreign.h"
 
 namespace syzygy::cli {
 namespace {
@@ -141,6 +142,17 @@ void show_adoption(const Settings& settings, const migration::Adoption& adoption
                            adoption.kept ? "; Syzygy will keep that table up to date" : ""));
 }
 
+// Best effort, because the adoption is committed.
+void warn_of_empty_tables(const Context& context, migration::Target& target) {
+  const auto snapshot = target.snapshot();
+  if (!snapshot) return;
+  for (const migration::ForeignHistory& theirs : snapshot->foreign) {
+    if (theirs.kept || !theirs.refuses || !migration::records_nothing(theirs)) continue;
+    context.reporter.warn(theirs.tool + "'s " + theirs.table + " stays empty. Do not run " + theirs.tool +
+                          " with these migrations on this database, because it would apply them again");
+  }
+}
+
 int adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
@@ -158,6 +170,7 @@ int adopt(const Context& context, const HistoryArgs& args) {
   }
   const auto adopted = opened->target().adopt(opened->known(), at, actor_of(s));
   if (!adopted) return fail(context, plan_exit_code(adopted.error()), adopted.error());
+  if (!adopted->kept && !adopted->adopted.empty()) warn_of_empty_tables(context, opened->target());
   show_adoption(s, *adopted);
   return kExitOk;
 }
