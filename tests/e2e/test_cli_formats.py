@@ -86,6 +86,22 @@ class Formats(CliTest):
         self.assertEqual(self.sql(site, "TABLE trail"), ["maz"])
         self.assertEqual(self.sql(site, "SELECT count(DISTINCT migration_name) FROM _prisma_migrations"), [4])
 
+    def test_an_edit_is_not_accepted_while_a_pending_folder_shares_the_number(self) -> None:
+        applied = "CREATE TABLE IF NOT EXISTS trail (step text); INSERT INTO trail VALUES ('m');"
+        added = {"2_a/migration.sql": "INSERT INTO trail VALUES ('a');"}
+        site = self.project({"migration_lock.toml": "", "2_m/migration.sql": applied})
+        self.migrated(site)
+        self.put(site, {"2_m/migration.sql": f"-- edited\n{applied}", **added})
+        accept = ("history", "accept", "2", "--database", site.database, "--dir", site.dir, "--reason", "a comment")
+        refused = syzygy(*accept)
+        self.assertEqual(refused.code, 65, refused.err)
+        self.assertIn("share the number 2", refused.err)
+        shutil.rmtree(Path(site.dir, "2_a"))
+        self.assertEqual(syzygy(*accept).code, 0)
+        self.put(site, added)
+        self.migrated(site)
+        self.assertEqual(self.sql(site, "SELECT step FROM trail ORDER BY 1"), ["a", "m"])
+
     def test_lint_and_split_know_which_migration_of_a_number_is_applied(self) -> None:
         mixed = "ALTER TABLE t ADD {} int; ALTER TABLE t DROP {};"
         site = self.project({"1_t/migration.sql": "CREATE TABLE t (x int, y int);", "2_m/migration.sql": mixed.format("m", "x")})

@@ -175,6 +175,32 @@ int adopt(const Context& context, const HistoryArgs& args) {
   return kExitOk;
 }
 
+// The history tells migrations with one number apart by their checksums. After an edit it cannot, and accepting the
+// wrong one would skip it and run the applied one again.
+Result<void> check_unambiguous(Migrations& migrations, const Migration& edited) {
+  if (edited.number.empty() || edited.id.value != edited.number) return {};
+  const auto shares = [&](const Migration& one) {
+    return &one != &edited && !one.number.empty() && same_id(StepId{one.number}, edited.id);
+  };
+  if (std::ranges::none_of(migrations.directory(), shares)) return {};
+  const auto snapshot = migrations.target().snapshot();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  const std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
+  const auto row_of = [&](const StepId& id) {
+    return std::ranges::find_if(applied, [&](const AppliedStep& step) { return same_id(step.id, id); });
+  };
+  if (const auto row = row_of(edited.id); row == applied.end() || row->content == edited.up.content) return {};
+  for (const Migration& other : migrations.directory()) {
+    if (!shares(other) || row_of(other.id) != applied.end()) continue;
+    return failure(ErrorCode::kFailedPrecondition, "STEP_AMBIGUOUS",
+                   edited.up.path + " and " + other.up.path + " share the number " + edited.number +
+                       ", and neither has the applied checksum, so it is not known which one was applied. Move the "
+                       "migrations with that number that are not applied out of the directory, rerun this command, and "
+                       "move them back.");
+  }
+  return {};
+}
+
 int accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.database, "--database", "postgresql://orders@db/orders")) return code;
@@ -185,6 +211,8 @@ int accept(const Context& context, const HistoryArgs& args) {
   for (const Migration& migration : opened->directory()) {
     if (!same_id(migration.id, StepId{args.step})) continue;
     if (migration.up.cannot_run) return fail(context, kExitPlan, migration.up.cannot_run->message);
+    if (const auto clear = check_unambiguous(*opened, migration); !clear)
+      return fail(context, plan_exit_code(clear.error()), clear.error());
     if (auto prepared = opened->target().prepare(); !prepared) return fail(context, kExitDatabase, prepared.error());
     const auto before = opened->target().accept(migration.id, migration.up.content, actor_of(s), s.reason);
     if (!before) return fail(context, plan_exit_code(before.error()), before.error());
