@@ -314,6 +314,18 @@ class OnPostgres(BackfillTest):
         self.expect(0, self.backfill("run"))
         self.assertEqual(self.counts(), [1])
 
+    def test_a_workers_refusal_is_shown(self) -> None:
+        self.prepare(orders(20), m0002_fill=BACKGROUND)
+        self.expect(0, self.local())
+        self.sql("ALTER TABLE orders RENAME COLUMN n TO m")
+        self.expect(80, self.backfill("run"), "cannot continue")
+        status = self.status()
+        self.assertEqual(status["state"], "failed")
+        self.assertIn("column", status["error"])
+        self.sql("ALTER TABLE orders RENAME COLUMN m TO n")
+        self.expect(0, self.backfill("run"))
+        self.assertEqual(self.counts(), [1])
+
     def test_a_frozen_worker_is_replaced_and_changes_nothing_afterwards(self) -> None:
         self.prepare(orders(100), m0002_fill=BACKGROUND)
         self.expect(0, self.local())
@@ -406,6 +418,16 @@ class OnlyOnPostgres(BackfillTest):
         )
         self.expect(80, self.local(), "fires these triggers for every row: moves", "a trigger changed the key of a row")
         self.assertEqual(self.counts(), [0])
+
+    def test_a_conversion_that_reads_the_filled_column_waits(self) -> None:
+        self.prepare(orders(50), m0002_fill=BACKGROUND)
+        self.expect(0, self.local())
+        self.at.write(m0003_convert="ALTER TABLE orders ALTER price TYPE bigint USING n * 100;")
+        run = self.at.start(*self.local_command(), name="round")
+        wait_until("it waits", lambda: "waits for backfill 0002_fill" in run.output())
+        self.expect(0, self.backfill("run"))
+        self.assertEqual(run.wait(), 0, run.output())
+        self.assertEqual(self.sql("SELECT DISTINCT price FROM orders"), [100])
 
     def test_a_worker_uses_the_settings_of_the_round(self) -> None:
         self.prepare(

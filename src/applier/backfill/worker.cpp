@@ -97,6 +97,18 @@ Result<BackfillEnd> GuardedTarget::work_on_backfill(const BackfillWork& work, co
 
   Backfilling& backfilling = db_->backfilling();
   const auto refuse = [&](const std::string& why) {
+    // Best effort, for `backfill status`. The claim leaves a row alone that another worker has.
+    db_->rollback();
+    if (!stop.stop_requested() && db_->connected()) {
+      if (auto held = claim_backfill(work, *queued); held && held->has_value()) {
+        BackfillRecord& failed = **held;
+        failed.error = why;
+        auto done = db_->begin_write();
+        if (done) done = backfills_.write_released(failed);
+        if (done) done = db_->commit_unflushed({});
+        if (!done) db_->rollback();
+      }
+    }
     return failure(ErrorCode::kFailedPrecondition, "BACKFILL_FAILED",
                    "backfill " + work.id.value + " cannot continue: " + why + ", or run " +
                        suggest(suggested::kBackfillCancel, options_.command_flags, {work.id.value}));

@@ -51,7 +51,10 @@ class BackfillUse {
     const auto uses_table = [&] { return "it uses table " + legible(backfill_.table.name); };
     if (action.detail == ActionDetail::kReadInBody) return by_body(action);
     if (action.kind == ActionKind::kReplace) return by_object_change(action);
-    if (action.kind == ActionKind::kAlterColumnType) return by_column_change(action);
+    if (action.kind == ActionKind::kAlterColumnType) {
+      const std::string why = by_column_change(action);
+      return why.empty() ? by_conversion(dialect, statement, action) : why;
+    }
     if (action.kind == ActionKind::kOpaque || action.kind == ActionKind::kUnknown) {
       return lower_case(statement).contains(lower_case(backfill_.table.name)) ? uses_table() : "";
     }
@@ -84,6 +87,16 @@ class BackfillUse {
   }
 
  private:
+  // USING may read any column of the table.
+  [[nodiscard]] std::string by_conversion(Dialect dialect, std::string_view statement, const Action& action) const {
+    if (!action.converts || !is_target(action.object)) return "";
+    const SqlReferences theirs = references_of(dialect, statement);
+    for (const std::string& column : backfill_.assigned) {
+      if (theirs.words.contains(column)) return "it reads column " + legible(column);
+    }
+    return "";
+  }
+
   // Which columns a view or routine uses is not known. See bodies.h.
   [[nodiscard]] std::string by_body(const Action& action) const {
     if (action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kFunction) {
