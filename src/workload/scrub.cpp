@@ -98,6 +98,19 @@ std::size_t closing(Pieces pieces, std::size_t open) {
   return pieces.size();
 }
 
+// closing() of every piece that opens, in one pass.
+std::vector<std::size_t> closings_of(Pieces pieces) {
+  std::vector<std::size_t> closings(pieces.size(), pieces.size());
+  std::vector<std::size_t> open;
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    if (pieces[i].opens()) open.push_back(i);
+    if (!pieces[i].closes() || open.empty()) continue;
+    closings[open.back()] = i;
+    open.pop_back();
+  }
+  return closings;
+}
+
 Pieces after_word(Pieces pieces, std::string_view word) {
   const auto found = std::ranges::find_if(pieces, [word](const Piece& piece) { return piece.is(word); });
   return found == pieces.end() ? Pieces{} : Pieces(found + 1, pieces.end());
@@ -146,7 +159,7 @@ bool may_use_tables(Pieces pieces) {
 // Writes a query with parameters in place of its constants.
 class QueryWriter {
  public:
-  explicit QueryWriter(Pieces pieces) : pieces_(pieces) {}
+  explicit QueryWriter(Pieces pieces) : pieces_(pieces), closings_(closings_of(pieces)) {}
 
   // Nullopt if a parameter is malformed, or if there are too many.
   std::optional<std::string> write() {
@@ -176,6 +189,8 @@ class QueryWriter {
   struct Frame {
     bool query = false;      // ORDER BY here sorts a result, not the input of an aggregate
     bool positions = false;  // in a list whose integers are column positions
+    bool grouping = false;   // and so are those of an item in parentheses, as in GROUP BY (1, 2)
+    bool sets = false;       // and ROLLUP and CUBE are syntax, not functions
     bool modifiers = false;  // after a type name
     bool cast = false;
   };
@@ -197,15 +212,25 @@ class QueryWriter {
     if (!name.is_name()) return false;
     const bool qualified = near(-2).is_symbol('.');
     if (follows_cast(qualified ? -3 : -1)) return true;
-    if (name.is("SECOND")) return near(-2).is_any({"TO", "INTERVAL"}) || near(-2).kind != Piece::Kind::kOther;
+    if (name.is("SECOND")) {
+      return near(-2).is("INTERVAL") || near(-2).kind != Piece::Kind::kOther ||
+             (near(-2).is("TO") && near(-3).is_any({"DAY", "HOUR", "MINUTE"}));
+    }
+    if (name.is("VARYING")) return near(-2).is_any({"BIT", "CHAR", "CHARACTER", "NCHAR"});
     // Keywords that cannot be the name of a function.
-    return !qualified && name.is_any({"BIT", "CHAR", "CHARACTER", "CURRENT_TIME", "CURRENT_TIMESTAMP", "DEC", "DECIMAL",
-                                      "FLOAT", "INTERVAL", "LOCALTIME", "LOCALTIMESTAMP", "NCHAR", "NUMERIC", "TIME",
-                                      "TIMESTAMP", "VARCHAR", "VARYING"});
+    return !qualified &&
+           name.is_any({"BIT", "CHAR", "CHARACTER", "CURRENT_TIME", "CURRENT_TIMESTAMP", "DEC", "DECIMAL", "FLOAT",
+                        "INTERVAL", "LOCALTIME", "LOCALTIMESTAMP", "NCHAR", "NUMERIC", "TIME", "TIMESTAMP", "VARCHAR"});
   }
 
-  [[nodiscard]] bool begins_item() const {
-    return near(-1).is("BY") || near(-1).is_symbol(',') || near(-1).token.kind == LexemeKind::kOpen;
+  [[nodiscard]] bool begins_item(std::ptrdiff_t distance) const {
+    const Piece& before = near(distance - 1);
+    if (before.is_any({"ALL", "DISTINCT"})) return near(distance - 2).is("BY");
+    return before.is("BY") || before.is_symbol(',') || before.token.kind == LexemeKind::kOpen;
+  }
+
+  static bool ends_item(const Piece& piece) {
+    return piece.is_symbol(',') || piece.closes() || piece.token.kind == LexemeKind::kSemicolon;
   }
 
   static bool ends_list(const Piece& piece) {
@@ -213,14 +238,26 @@ class QueryWriter {
                          "SELECT", "UNION", "WINDOW"});
   }
 
+  // Whether the current parenthesis holds a whole item of GROUP BY, and not a part of an expression: (a, 7) = b.
+  [[nodiscard]] bool opens_grouping() const {
+    const Frame& frame = frames_.back();
+    if (closings_[at_] == pieces_.size()) return false;  // the text was cut
+    const Piece& next = near(static_cast<std::ptrdiff_t>(closings_[at_] - at_) + 1);
+    if (!frame.positions || !frame.grouping || (!ends_item(next) && !ends_list(next))) return false;
+    if (near(-1).is_any({"ROLLUP", "CUBE"})) return frame.sets && begins_item(-1);
+    return begins_item(0) || (near(-1).is("SETS") && near(-2).is("GROUPING"));
+  }
+
   // Keeps track of the clause that the next pieces are in.
   void follow(const Piece& piece) {
     Frame& frame = frames_.back();
     if (piece.opens()) {
-      const bool grouping = frame.positions && (begins_item() || near(-1).is_any({"ROLLUP", "CUBE", "SETS"}));
       const bool list = piece.token.kind == LexemeKind::kOpen;
+      const bool grouping = list && opens_grouping();
       const Frame inner{.query = false,
-                        .positions = list && ((grouping && grouped_) || (near(-1).is("ON") && near(-2).is("DISTINCT"))),
+                        .positions = grouping || (list && near(-1).is("ON") && near(-2).is("DISTINCT")),
+                        .grouping = grouping,
+                        .sets = grouping && near(-1).is("SETS"),
                         .modifiers = list && follows_type(),
                         .cast = near(-1).is("CAST")};
       frames_.push_back(inner);
@@ -228,8 +265,9 @@ class QueryWriter {
       if (frames_.size() > 1) frames_.pop_back();
     } else if (piece.is("BY") && near(-1).is_any({"ORDER", "GROUP"})) {
       frame.positions = frame.query;
-      grouped_ = near(-1).is("GROUP");
-    } else if (ends_list(piece) || piece.is("VALUES")) {
+      frame.grouping = near(-1).is("GROUP");
+      frame.sets = frame.grouping;
+    } else if (!near(-1).is_symbol('.') && (ends_list(piece) || (piece.is("VALUES") && near(1).opens()))) {
       frame.positions = false;
       frame.query = frame.query || piece.is_any({"SELECT", "VALUES", "UNION", "INTERSECT", "EXCEPT"});
     }
@@ -238,12 +276,11 @@ class QueryWriter {
   // Whether the current number is a part of the syntax, for which a parameter cannot stand.
   [[nodiscard]] bool is_syntax() const {
     const auto value = integer_of(near(0).token.text);
-    if (!value || !begins_item()) return false;
+    if (!value || !begins_item(0)) return false;
     const Piece& next = near(1);
-    const bool ends_item = next.is_symbol(',') || next.closes() || next.token.kind == LexemeKind::kSemicolon;
-    if (frames_.back().modifiers) return ends_item && *value <= kModifierMax;
+    if (frames_.back().modifiers) return ends_item(next) && *value <= kModifierMax;
     return frames_.back().positions && *value <= kPositionMax &&
-           (ends_item || ends_list(next) || next.is_any({"ASC", "DESC", "NULLS", "USING"}));
+           (ends_item(next) || ends_list(next) || next.is_any({"ASC", "DESC", "NULLS", "USING"}));
   }
 
   // The number of words of the type, if a constant such as `interval '1 day'` or `date $1` begins here; otherwise 0.
@@ -302,9 +339,9 @@ class QueryWriter {
   }
 
   Pieces pieces_;
+  std::vector<std::size_t> closings_;
   std::size_t at_ = 0;
   std::vector<Frame> frames_{Frame{.query = true}};
-  bool grouped_ = false;  // the last BY was GROUP BY
   std::uint64_t parameters_ = 0;
   std::map<std::string, std::uint64_t> numbers_;
   std::string text_;

@@ -39,8 +39,29 @@ TEST(Scrub, ReplacesNumbersAndKeepsTheirTypes) {
   });
 }
 
+TEST(Scrub, ReplacesNumbersThatOnlyLookLikeSyntax) {
+  for (const char* statement : {
+           "SELECT 1 FROM t GROUP BY (id, 765) = (a, b)",
+           "SELECT 1 FROM t GROUP BY a, ((id, 765), 765) IS NULL",
+           "SELECT 1 FROM t GROUP BY (id, 765, a",
+           "SELECT 1 FROM t GROUP BY (765) + a, (765)::text",
+           "SELECT 1 FROM t GROUP BY ROLLUP ((id, 765) = b, cube(765))",
+           "SELECT 1 FROM t GROUP BY a <-> cube(765), s.rollup(765), sets(765)",
+           "SELECT 1 FROM t ORDER BY (SELECT a FROM u GROUP BY a), (id, 765)",
+           "SELECT a FROM t GROUP BY a UNION SELECT DISTINCT ON ((id, 765)) a FROM t",
+           "SELECT array_agg(t.select ORDER BY 765), array_agg(values ORDER BY 765) FROM t",
+           "SELECT varying(765), a SIMILAR TO second(765) FROM t",
+       }) {
+    const Scrubbed scrubbed = scrub(statement, Strings::kUnknown);
+    EXPECT_EQ(scrubbed.kind, Scrubbed::Kind::kQuery) << statement;
+    EXPECT_FALSE(scrubbed.text.contains("765")) << scrubbed.text;
+  }
+}
+
 TEST(Scrub, KeepsNumbersThatAreSyntax) {
   for (const char* statement : {
+           "SELECT a, b FROM t GROUP BY DISTINCT 1, (1, 2), GROUPING SETS ((1), CUBE (1, (1, 2))) ORDER BY 1",
+           "SELECT a::interval day to second(3) FROM t GROUP BY (1)",
            "SELECT DISTINCT ON (1) a, b FROM t ORDER BY 1, 2 DESC NULLS LAST LIMIT $1",
            "SELECT a, b FROM (SELECT a, b FROM t GROUP BY ROLLUP (1, 2)) s GROUP BY 1, 2 HAVING true",
            "SELECT a::numeric(10, 2), CAST(b AS character varying(40)), c::public.vector(3), CURRENT_TIMESTAMP(3)",
