@@ -1,6 +1,7 @@
 #include "workload/catalog.h"
 
 #include <string>
+#include <utility>
 
 namespace syzygy::workload {
 namespace {
@@ -47,11 +48,45 @@ union all select 'table', parent.relname, false, child.relname from pg_catalog.p
 join pg_catalog.pg_class parent on parent.oid = i.inhparent join pg_catalog.pg_class child on child.oid = i.inhrelid
 where child.relkind in ('r', 'p', 'f'))";
 
+// Since PostgreSQL 15, the dependencies of a generated column are those of its row in pg_attrdef. An array counts as
+// its element type.
+constexpr const char* kDerivedQuery = R"(select coalesce(c.relname, own.typname), a.attname, d.deptype = 'a',
+  coalesce(element.typname, t.typname), input.attname, f.proname, n.nspname
+from pg_catalog.pg_depend d
+left join pg_catalog.pg_attrdef def on d.classid = def.tableoid and d.objid = def.oid
+left join pg_catalog.pg_class c on c.oid = coalesce(def.adrelid, d.objid) and (def.oid is not null or d.objsubid > 0)
+left join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum = coalesce(def.adnum, d.objsubid)
+  and (def.oid is null or a.attgenerated <> '')
+left join pg_catalog.pg_type own on d.classid = own.tableoid and d.objid = own.oid and own.typtype in ('d', 'r', 'm')
+left join pg_catalog.pg_type t on d.refclassid = t.tableoid and d.refobjid = t.oid
+left join pg_catalog.pg_type element on element.oid = t.typelem and element.typarray = t.oid
+left join pg_catalog.pg_attribute input on d.refclassid = c.tableoid and input.attrelid = d.refobjid
+  and input.attnum = d.refobjsubid and input.attrelid = c.oid and input.attnum <> a.attnum
+left join pg_catalog.pg_proc f on d.refclassid = f.tableoid and d.refobjid = f.oid
+left join pg_catalog.pg_collation l on d.refclassid = l.tableoid and d.refobjid = l.oid
+left join pg_catalog.pg_namespace n on n.oid = l.collnamespace
+where d.objid >= 16384 and d.refobjid >= 16384 and coalesce(a.attrelid, own.oid) is not null
+  and coalesce(t.oid, input.attrelid, f.oid, n.oid) is not null)";
+
+ObjectCatalog::Derived derived_of(const migration::Row& row) {
+  using Link = ObjectCatalog::Derived::Link;
+  const Link link = row[2] == "t" ? Link::kAutomatic : row[3].empty() ? Link::kCascade : Link::kType;
+  Mentions source;
+  if (!row[3].empty() || !row[4].empty()) {  // a whole value of a type, or another column of the same table
+    const std::string relation = row[3].empty() ? row[0] : row[3];
+    source.relations.insert(relation);
+    source.columns.insert({relation, row[4]});
+  }
+  if (!row[5].empty()) source.routines.insert(row[5]);
+  if (!row[6].empty()) source.schemas.insert(row[6]);
+  return {row[0], row[1], link, std::move(source)};
+}
+
 }  // namespace
 
 Result<ObjectCatalog> read_object_catalog(migration::Driver& db) {
-  const auto results =
-      db.query_all({{kColumnsQuery}, {kBoundQuery}, {kBodiesQuery}, {kTriggersQuery}, {kMembersQuery}});
+  const auto results = db.query_all(
+      {{kColumnsQuery}, {kBoundQuery}, {kBodiesQuery}, {kTriggersQuery}, {kMembersQuery}, {kDerivedQuery}});
   if (!results) return std::unexpected(migration::to_error(results.error(), db, "read the catalog"));
   ObjectCatalog catalog;
   for (const migration::Row& row : (*results)[0]) {
@@ -76,6 +111,7 @@ Result<ObjectCatalog> read_object_catalog(migration::Driver& db) {
                                                        : NameKind::kRelation;
     catalog.members.push_back({container, row[1], row[2] == "t" ? NameKind::kRoutine : NameKind::kRelation, row[3]});
   }
+  for (const migration::Row& row : (*results)[5]) catalog.derived.push_back(derived_of(row));
   return catalog;
 }
 

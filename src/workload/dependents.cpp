@@ -13,6 +13,13 @@ std::optional<std::string> first_route(const std::map<std::string, std::string>&
   return std::nullopt;
 }
 
+bool uses_column(const Mentions& statement, const std::string& relation, const std::string& column) {
+  const auto names = [&](const std::string& name) {
+    return statement.columns.contains({relation, name}) || statement.columns.contains({"", name});
+  };
+  return names(column) || names("");
+}
+
 // The body that a routine has after the plan's changes. A change to one overload says nothing about the others.
 Mentions body_after(const std::string& name, const ObjectCatalog::Routine& routine, const Redefinitions& redefined) {
   const auto changed = redefined.find({NameKind::kRoutine, name});
@@ -51,6 +58,20 @@ void Dependents::add_members(const ObjectCatalog& catalog) {
   }
 }
 
+void Dependents::add_derived(const ObjectCatalog& catalog) {
+  using Link = ObjectCatalog::Derived::Link;
+  for (const ObjectCatalog::Derived& derived : catalog.derived) {
+    const bool dropped = removal_.cascade || (derived.link == Link::kAutomatic && !removal_.renamed);
+    const bool changed = derived.link == Link::kType && removal_.kind == NameKind::kColumn;
+    if ((!dropped && !changed) || !used_by(derived.source)) continue;
+    if (derived.column.empty()) {
+      relations_.emplace(derived.relation, "type " + derived.relation);
+    } else {
+      derived_[derived.relation].insert(derived.column);
+    }
+  }
+}
+
 // A definition that PostgreSQL has resolved survives a rename, unless it reaches a body that does not.
 bool Dependents::breaks_bound(const Mentions& definition) const {
   if (!removal_.renamed) return used_by(definition).has_value();
@@ -59,8 +80,13 @@ bool Dependents::breaks_bound(const Mentions& definition) const {
 }
 
 bool Dependents::add_definitions(const Redefinitions& redefined, const ObjectCatalog& catalog) {
-  const auto size = [this] { return failing_.size() + with_column_.size() + triggered_.size(); };
+  const auto size = [this] {
+    std::size_t names = failing_.size() + relations_.size() + with_column_.size() + triggered_.size();
+    for (const auto& entry : derived_) names += entry.second.size();
+    return names;
+  };
   const std::size_t before = size();
+  add_derived(catalog);
   for (const auto& [name, view] : catalog.views) {
     if (!breaks_bound(view)) continue;
     if (!redefined.contains({NameKind::kRelation, name})) {
@@ -86,6 +112,11 @@ bool Dependents::add_definitions(const Redefinitions& redefined, const ObjectCat
     if (!fails && with_column_.contains(trigger.table)) {  // NEW.column does not name the table
       fails = body_after(trigger.routine, routine->second, redefined).columns.contains({"", removal_.column});
     }
+    if (const auto derived = derived_.find(trigger.table); !fails && derived != derived_.end()) {
+      const Mentions body = body_after(trigger.routine, routine->second, redefined);
+      fails = std::ranges::any_of(derived->second,
+                                  [&](const std::string& column) { return body.columns.contains({"", column}); });
+    }
     if (fails) triggered_.emplace(trigger.table, "trigger " + name);
   }
   return size() != before;
@@ -94,15 +125,18 @@ bool Dependents::add_definitions(const Redefinitions& redefined, const ObjectCat
 std::optional<std::string> Dependents::used_by(const Mentions& statement) const {
   for (const std::string& relation : statement.relations) {
     const auto route = with_column_.find(relation);
-    if (route == with_column_.end()) continue;
-    const auto names = [&](const std::string& column) {
-      return statement.columns.contains({relation, column}) || statement.columns.contains({"", column});
-    };
-    if (names(removal_.column) || names("")) return route->second;
+    if (route != with_column_.end() && uses_column(statement, relation, removal_.column)) return route->second;
   }
   if (removal_.kind == NameKind::kSchema && statement.schemas.contains(removal_.name)) return "";
   if (auto route = first_route(relations_, statement.relations)) return route;
   if (auto route = first_route(routines_, statement.routines)) return route;
+  for (const std::string& relation : statement.relations) {
+    const auto derived = derived_.find(relation);
+    if (derived == derived_.end()) continue;
+    const auto used = std::ranges::find_if(
+        derived->second, [&](const std::string& column) { return uses_column(statement, relation, column); });
+    if (used != derived->second.end()) return "column " + relation + "." + *used;
+  }
   return statement.writes ? first_route(triggered_, statement.relations) : std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 // Pure. Objects are identified by name alone (mentions.h), so objects that share a name count as one.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -33,12 +34,25 @@ struct ObjectCatalog {
     NameKind kind = NameKind::kRelation;
     std::string name;
   };
+  // A column, domain or range that PostgreSQL drops together with its source.
+  struct Derived {
+    enum class Link : std::uint8_t {
+      kType,       // the source is its type, whose attributes it contains
+      kCascade,    // the source is its collation, or is used to generate it
+      kAutomatic,  // likewise, but the drop needs no CASCADE (PostgreSQL 14)
+    };
+    std::string relation;  // or type
+    std::string column;    // empty: the type itself
+    Link link = Link::kCascade;
+    Mentions source;
+  };
 
   std::map<std::string, std::set<std::string>> columns;  // of each relation; not listed for partitions
   std::map<std::string, Mentions> views;                 // they follow a rename
   std::map<std::string, Routine> routines;
   std::vector<Trigger> triggers;
   std::vector<Member> members;
+  std::vector<Derived> derived;
 };
 
 // The names through which statements depend on one removal.
@@ -61,6 +75,7 @@ class Dependents {
   using Routes = std::map<std::string, std::string>;  // for each name, what used_by() returns
 
   void add_members(const ObjectCatalog& catalog);
+  void add_derived(const ObjectCatalog& catalog);
   // One pass over the definitions. False if it found nothing new.
   bool add_definitions(const Redefinitions& redefined, const ObjectCatalog& catalog);
   [[nodiscard]] bool breaks_bound(const Mentions& definition) const;
@@ -68,9 +83,10 @@ class Dependents {
   Removal removal_;
   Routes relations_;  // any use of them counts
   Routes routines_;
-  Routes with_column_;             // relations that have the removed column
-  Routes triggered_;               // tables of which any write counts
-  std::set<std::string> failing_;  // the views and routines that use the removed name
+  Routes with_column_;                              // relations that have the removed column
+  std::map<std::string, Mentions::Names> derived_;  // of each relation, the columns that it drops or changes
+  Routes triggered_;                                // tables of which any write counts
+  std::set<std::string> failing_;                   // the views and routines that use the removed name
 };
 
 }  // namespace syzygy::workload

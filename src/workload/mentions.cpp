@@ -112,6 +112,10 @@ class MentionReader {
     } else if (key == "alias") {
       mentions_.labels.insert(postgres::text(node, "aliasname"));
       mentions_.computed = mentions_.computed || node.contains("colnames");
+    } else if (key == "JoinExpr" && node.contains("alias")) {
+      const JsonValue& alias = postgres::child(node, "alias");
+      joins_.insert(postgres::text(alias, "aliasname"));
+      if (alias.contains("colnames")) add_all_columns(node);
     } else if (key == "CommonTableExpr") {
       queries_.insert(postgres::text(node, "ctename"));
     }
@@ -162,12 +166,12 @@ class MentionReader {
     if (path.size() == 1 && !path[0].empty()) {
       mentions_.columns.insert({"", path[0]});
       if (add_through(path[0], "")) mentions_.labels.insert(path[0]);  // it may be a whole row
+      if (joins_.contains(path[0])) mentions_.columns.insert({"", ""});
     } else if (path.size() > 1) {
       const std::string& qualifier = path[path.size() - 2];
       // A subquery mentions its columns itself. What remains is EXCLUDED, OLD and NEW.
-      if (!add_through(qualifier, path.back()) && !mentions_.labels.contains(qualifier)) {
-        mentions_.columns.insert({"", path.back()});
-      }
+      const bool resolved = add_through(qualifier, path.back()) || mentions_.labels.contains(qualifier);
+      if (!resolved || joins_.contains(qualifier)) mentions_.columns.insert({"", path.back()});
     }
   }
 
@@ -213,6 +217,7 @@ class MentionReader {
   Mentions& mentions_;
   std::set<std::pair<std::string, std::string>> relations_;  // alias and name
   Mentions::Names queries_;                                  // of WITH
+  Mentions::Names joins_;                                    // their aliases, as in (a JOIN b) j
   bool catalog_table_ = false;
   bool catalog_routine_ = false;
   bool user_routine_ = false;

@@ -121,22 +121,22 @@ class NameTracker {
         break;
       case ActionKind::kDrop:
         redefine(action, "");
-        disappear(object, "", false);
+        disappear(object, "", action);
         break;
       case ActionKind::kDropColumn:
-        disappear(object, action.part, false);
+        disappear(object, action.part, action);
         break;
       case ActionKind::kRename:
         if (of_column) {
-          disappear(object, action.part, true);
+          disappear(object, action.part, action);
           appear(object, action.new_name, true, false);
         } else if (action.part.empty()) {
-          disappear(object, "", true);
+          disappear(object, "", action);
           appear({object.kind, object.schema, action.new_name}, "", true, false);
         }
         break;
       case ActionKind::kSetSchema:
-        disappear(object, "", true);
+        disappear(object, "", action);
         appear({object.kind, action.new_name, object.name}, "", true, false);
         break;
       default:
@@ -186,16 +186,18 @@ class NameTracker {
     }
   }
 
-  void disappear(const ObjectName& object, const std::string& column, bool renamed) {
+  void disappear(const ObjectName& object, const std::string& column, const Action& action) {
     const auto key = key_of(object, column);
     if (!key || created_.erase(*key) > 0 || created_.contains(*key_of(object, ""))) return;
     // The helper columns and functions of `split` are not the application's.
     const bool helper =
         column.contains("_syzygy_") || (object.kind == ObjectKind::kFunction && object.name.starts_with("syzygy_"));
     if (helper || ignored_.contains(object.name)) return;
+    const bool renamed = action.kind == ActionKind::kRename || action.kind == ActionKind::kSetSchema;
     const std::string qualified = (object.schema.empty() ? "" : object.schema + ".") + object.name;
-    gone_.insert({*key, Removal{std::get<0>(*key), object.name, column, renamed,
-                                column.empty() ? describe(object) : "column " + qualified + "." + column}});
+    gone_.insert(
+        {*key, Removal{std::get<0>(*key), object.name, column, renamed,
+                       column.empty() ? describe(object) : "column " + qualified + "." + column, action.cascade}});
   }
 
   const std::set<std::string>& ignored_;

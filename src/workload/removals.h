@@ -32,6 +32,7 @@ struct Removal {
   std::string column;  // empty unless kColumn
   bool renamed = false;
   std::string description;  // "column orders.note"
+  bool cascade = false;
 
   friend bool operator==(const Removal&, const Removal&) = default;
 };

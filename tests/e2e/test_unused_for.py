@@ -107,6 +107,25 @@ class UnusedFor(StatisticsTest):
         for statement, route in routes.items():
             self.assertRegex(run.output(), re.escape(statement) + r" \(role postgres, \d+ calls in total" + route)
 
+    def test_columns_that_a_drop_takes_with_it_hold(self) -> None:
+        site = self.dropping(
+            schema="""CREATE SCHEMA old; CREATE TYPE old.mood AS ENUM ('calm'); CREATE DOMAIN moods AS old.mood[];
+            CREATE TYPE address AS (city text, zip text);
+            CREATE FUNCTION twice(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 2 * $1';
+            CREATE TABLE people (age int, doubled int GENERATED ALWAYS AS (twice(age)) STORED, felt moods, addr address);"""
+        )
+        for migration, read, column in (
+            ("ALTER TABLE people DROP COLUMN age CASCADE;", "doubled", "doubled"),
+            ("DROP FUNCTION twice CASCADE;", "doubled", "doubled"),
+            ("DROP SCHEMA old CASCADE;", "felt", "felt"),
+            ("ALTER TYPE address DROP ATTRIBUTE zip;", "(addr).zip", "addr"),
+        ):
+            site.write(m0002_drop=migration)
+            with self.subTest(migration), self.calling(site.database, f"SELECT {read} FROM people"):
+                run = self.start(site, "1h")
+                self.says(run, f"through column people.{column}")
+                run.stop(signal.SIGTERM)
+
     def test_a_split_type_change_is_not_held_by_its_own_bridge(self) -> None:
         site = self.dropping("ALTER TABLE orders ALTER COLUMN total TYPE bigint;")
         self.assertEqual(0, syzygy("split", site.path("migrations/0002_drop.sql")).code)

@@ -112,6 +112,45 @@ TEST(Uses, OfAColumn) {
   }
 }
 
+TEST(Uses, ThroughTheAliasOfAJoin) {
+  const auto route = [](const std::string& list, const std::string& alias) {
+    return route_of(kDropNote, ("SELECT " + list + " FROM (orders JOIN customers USING (id)) " + alias).c_str());
+  };
+  for (const char* list : {"j.note", "j.*", "to_json(j)"}) EXPECT_EQ(route(list, "j"), "directly") << list;
+  EXPECT_EQ(route("j.b", "j (a, b)"), "directly");
+  EXPECT_EQ(route("j.total", "j"), "not");
+}
+
+TEST(Uses, OfDerivedColumns) {
+  using Link = ObjectCatalog::Derived::Link;
+  ObjectCatalog catalog = shop_catalog();
+  catalog.columns["orders"].insert({"size", "addr"});
+  Mentions expression;
+  expression.relations.insert("orders");
+  expression.columns.insert({"orders", "note"});
+  expression.routines.insert("size_of");
+  Mentions type;
+  type.relations.insert("address");
+  type.columns.insert({"address", ""});
+  catalog.derived.push_back({"orders", "size", Link::kCascade, expression});
+  catalog.derived.push_back({"orders", "addr", Link::kType, type});
+  catalog.members.push_back({NameKind::kSchema, "old", NameKind::kRelation, "address"});
+
+  for (const char* script : {"ALTER TABLE orders DROP note CASCADE", "DROP FUNCTION size_of CASCADE"}) {
+    EXPECT_EQ(route_of(script, "SELECT size FROM orders", catalog), "column orders.size") << script;
+    EXPECT_EQ(route_of(script, "SELECT id FROM orders", catalog), "not") << script;
+  }
+  for (const char* script : {"DROP SCHEMA old CASCADE", "ALTER TYPE address DROP ATTRIBUTE zip",
+                             "ALTER TYPE address RENAME ATTRIBUTE zip TO code"}) {
+    EXPECT_EQ(route_of(script, "SELECT (addr).zip FROM orders", catalog), "column orders.addr") << script;
+    EXPECT_EQ(route_of(script, "SELECT id FROM orders", catalog), "not") << script;
+  }
+  // These succeed only if the columns stay.
+  for (const char* script : {kDropNote, "DROP TYPE address", "ALTER TABLE orders RENAME note TO n"}) {
+    EXPECT_EQ(route_of(script, "SELECT size, addr FROM orders", catalog), "not") << script;
+  }
+}
+
 TEST(Uses, ThroughOtherObjects) {
   EXPECT_EQ(route_of(kDropNote, "SELECT 1 FROM notes"), "view notes");
   EXPECT_EQ(route_of(kDropNote, "SELECT outer_note()"), "function outer_note");
