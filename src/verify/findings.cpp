@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include "base/escaping.h"
 #include "base/sha256.h"
@@ -52,6 +53,15 @@ const Rule kLostIndex{
     .triggers = "A query searched a table with an index that a migration removes, and no other index can replace it.",
     .why = "The query becomes as slow as the table is large.",
     .safe = "Keep the index until the query is gone, or create its replacement first.",
+};
+const Rule kSkippedStatement{
+    .id = "skipped-statement",
+    .title = "A pending statement was not verified",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kWarning,
+    .triggers = "A pending statement that may change the schema cannot run safely on the scratch server.",
+    .why = "The workload is checked without its changes, so a query that it breaks is not reported.",
+    .safe = "Move its schema changes to statements of their own. If it has none, accept it with --write-baseline.",
 };
 
 bool inside_utf8(std::string_view text, std::size_t at) {
@@ -127,6 +137,29 @@ Finding finding_of(const Regression& regression, const std::string& workload_pat
   return finding;
 }
 
+// Other skipped statements are listed as assumptions.
+bool is_finding(const Skipped& skipped, const Steps& steps) {
+  const std::less<> before{};
+  return skipped.may_change_schema && !before(skipped.step, steps.pending.data()) &&
+         before(skipped.step, steps.pending.data() + steps.pending.size());
+}
+
+Finding finding_of(const Skipped& skipped) {
+  const Statement& statement = skipped.step->statements[skipped.index];
+  Finding finding;
+  finding.rule = &kSkippedStatement;
+  finding.severity = kSkippedStatement.severity;
+  finding.id = skipped.step->step.id;
+  finding.file = skipped.step->file;
+  set_source(finding, statement, 0);
+  finding.message = "this statement may change the schema, but was skipped because " + skipped.why;
+  finding.safe = kSkippedStatement.safe;
+  finding.fingerprint =
+      sha256_hex(fmt::format("{}\n{}\n{}", kSkippedStatement.id, skipped.step->step.id.value, statement.text))
+          .substr(0, 16);
+  return finding;
+}
+
 std::vector<std::string> assumptions_of(const Verification& verification, const Steps& steps,
                                         const workload::Workload& workload) {
   std::vector<std::string> assumed;
@@ -144,7 +177,11 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
     assumed.push_back(shown(step.file) +
                       " runs before the deployment, because it has no stage (set one with -- syzygy:stage)");
   }
-  for (const std::string& skipped : verification.skipped) assumed.push_back("no query depends on " + shown(skipped));
+  for (const Skipped& skipped : verification.skipped) {
+    if (is_finding(skipped, steps)) continue;
+    const std::string where = at(skipped.step->file, skipped.step->statements[skipped.index].place);
+    assumed.push_back("no query depends on " + shown(where) + ", which was skipped because " + skipped.why);
+  }
   if (verification.without_privileges > 0) {
     assumed.push_back(fmt::format(
         "privileges do not change for {} of the statements, whose roles have no access in the temporary database "
@@ -161,7 +198,7 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
 }  // namespace
 
 std::span<const Rule* const> verification_rules() {
-  static constexpr std::array kRules{&kBrokenQuery, &kMustBeGone, &kResultType, &kLostIndex};
+  static constexpr std::array kRules{&kBrokenQuery, &kMustBeGone, &kResultType, &kLostIndex, &kSkippedStatement};
   return kRules;
 }
 
@@ -177,6 +214,9 @@ LintReport report_of(const Verification& verification, const Steps& steps, const
   LintReport report;
   for (const Regression& regression : verification.regressions) {
     report.findings.push_back(finding_of(regression, workload_path));
+  }
+  for (const Skipped& skipped : verification.skipped) {
+    if (is_finding(skipped, steps)) report.findings.push_back(finding_of(skipped));
   }
   report.assumptions = assumptions_of(verification, steps, workload);
   report.migrations = steps.pending.size();

@@ -12,7 +12,8 @@ namespace syzygy::verify {
 // They are not among all_rules(), because they have no check of their own.
 std::span<const Rule* const> verification_rules();
 
-// One finding per regression, in the same order. `workload_path` names the lines of a .sql workload.
+// One finding per regression, in the same order, and then one per skipped pending statement that may change the schema.
+// `workload_path` names the lines of a .sql workload.
 LintReport report_of(const Verification& verification, const Steps& steps, const workload::Workload& workload,
                      const std::string& workload_path);
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <utility>
 
+#include "db/quote.h"
 #include "migration/rewrite/backfill.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/lexer.h"
@@ -83,6 +85,44 @@ bool is_known_to_reach_outside(std::string_view text) {
   return calls_outside(text, kNestedStringsMax);
 }
 
+// Of a statement that was skipped. A GRANT, REVOKE or COMMENT is skipped only if its object is shared.
+bool may_change_schema(std::string_view text) {
+  Lexer lexer(Dialect::kPostgres, text);
+  const Lexeme first = lexer.next_visible().value_or(Lexeme{});
+  const Lexeme second = lexer.next_visible().value_or(Lexeme{});
+  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
+    return !is_one_of(second, {"DATABASE", "GROUP", "ROLE", "SUBSCRIPTION", "SYSTEM", "TABLESPACE", "USER"});
+  }
+  return !is_one_of(first, {"COMMENT", "COPY", "GRANT", "REFRESH", "REVOKE", "SECURITY"});
+}
+
+// Adds WITH NO DATA to a CREATE MATERIALIZED VIEW whose query would reach outside. Other statements stay as they are.
+std::string without_outside_data(const std::string& text) {
+  Lexer lexer(Dialect::kPostgres, text);
+  Lexeme previous = lexer.next_visible().value_or(Lexeme{});
+  Lexeme last = lexer.next_visible().value_or(Lexeme{});
+  if (!previous.is("CREATE") || !last.is("MATERIALIZED") || !calls_outside(text, kNestedStringsMax)) return text;
+  while (const auto token = lexer.next_visible()) previous = std::exchange(last, *token);
+  if (previous.is("NO") && last.is("DATA")) return text;
+  const bool with_data = previous.is("WITH") && last.is("DATA");
+  return text.substr(0, with_data ? previous.offset : last.end()) + " WITH NO DATA";
+}
+
+// Whether the statement refreshes such a view, or one with the same name in another schema.
+migration::Sql<bool> refreshes_from_outside(migration::PostgresSession& session, const Analysis& analysis) {
+  for (const Action& action : analysis.actions) {
+    if (action.detail != ActionDetail::kRefresh) continue;
+    const auto definitions = run_script(
+        session, "select pg_catalog.pg_get_viewdef(oid) from pg_catalog.pg_class where relkind = 'm' and relname = " +
+                     migration::quoted_literal(action.object.name));
+    if (!definitions) return std::unexpected(definitions.error());
+    for (const migration::Row& row : *definitions) {
+      if (calls_outside(row[0], kNestedStringsMax)) return true;
+    }
+  }
+  return false;
+}
+
 void add_roles(const std::vector<Action>& actions, std::set<std::string>& named, std::set<std::string>& created) {
   for (const Action& action : actions) {
     named.insert(action.roles.begin(), action.roles.end());
@@ -158,8 +198,7 @@ Result<void> Migrator::run_step(const PlannedStep& step, const std::string& begi
     const Statement& statement = step.statements[i];
     const auto why_skipped = run_statement(statement.text, step.analyses[i]);
     if (!why_skipped) return failed(at(step.file, statement.place), why_skipped.error());
-    if (!why_skipped->empty())
-      skipped_.push_back(at(step.file, statement.place) + ", which was skipped because " + *why_skipped);
+    if (!why_skipped->empty()) skipped_.push_back({&step, i, *why_skipped, may_change_schema(statement.text)});
     if (!after) continue;
     if (auto looked = after(i); !looked) return looked;
   }
@@ -178,7 +217,10 @@ migration::Sql<std::string> Migrator::run_statement(const std::string& text, con
   };
   if (is_known_to_reach_outside(text)) return kReachesOutside;
   if (controls_transaction(text) || is_generated_block(text)) return run_directly();
-  const auto confined = run_with_substitutes(text, analysis);
+  const auto refreshes = refreshes_from_outside(session, analysis);
+  if (!refreshes) return std::unexpected(refreshes.error());
+  if (*refreshes) return kReachesOutside;
+  const auto confined = run_with_substitutes(without_outside_data(text), analysis);
   if (confined) return *confined ? "" : kReachesOutside;
 
   const std::string& state = confined.error().state;

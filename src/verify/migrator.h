@@ -19,6 +19,13 @@
 
 namespace syzygy::verify {
 
+struct Skipped {
+  const PlannedStep* step = nullptr;
+  std::size_t index = 0;  // of its statement
+  std::string why;
+  bool may_change_schema = false;  // it is not only about roles, the server or rows
+};
+
 class Migrator {
  public:
   // Called with the index of each statement that has run, inside the step's transaction.
@@ -31,8 +38,8 @@ class Migrator {
   Result<void> apply(const PlannedStep& step, const AfterStatement& after = {});
   Result<void> create_role(const std::string& role);  // unless it exists
 
-  // "FILE:LINE, which was skipped because ...", for each such statement that may affect queries.
-  [[nodiscard]] const std::vector<std::string>& skipped() const { return skipped_; }
+  // The skipped statements that may affect queries. They point to the steps that were passed in.
+  [[nodiscard]] const std::vector<Skipped>& skipped() const { return skipped_; }
 
  private:
   Result<void> run_step(const PlannedStep& step, const std::string& begin, const AfterStatement& after);
@@ -42,7 +49,7 @@ class Migrator {
 
   ScratchDatabase& database_;
   std::stop_token stop_;
-  std::vector<std::string> skipped_;
+  std::vector<Skipped> skipped_;
 };
 
 }  // namespace syzygy::verify

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "verify/migrator.h"
 #include "verify/observation.h"
 #include "verify/scratch.h"
 #include "verify/steps.h"
@@ -37,7 +38,7 @@ struct Verification {
   std::size_t checked = 0;
   std::size_t without_privileges = 0;  // of those: checked as the superuser, because their role was denied
   std::size_t without_plan = 0;        // of those: only prepared
-  std::vector<std::string> skipped;    // see Migrator::skipped()
+  std::vector<Skipped> skipped;
   int server_version = 0;
 };
 

@@ -113,6 +113,7 @@ Presentation presentation_of(const verify::Verification& verification, const Lin
   for (const verify::Regression& regression : verification.regressions) {
     presentation.finding_fields.push_back(query_fields(*regression.statement));
   }
+  presentation.finding_fields.resize(report.findings.size());  // a skipped statement has no query
   return presentation;
 }
 

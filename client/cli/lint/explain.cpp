@@ -1,10 +1,13 @@
-// syzygy explain [RULE]: describes a lint rule and its safe alternative.
+// syzygy explain [RULE]: describes a rule of lint or verify.
+#include <fmt/format.h>
+
 #include <cstdio>
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "migration/rules/page.h"
+#include "verify/findings.h"
 
 namespace syzygy::cli {
 
@@ -12,6 +15,13 @@ int run_command(const Context& context, const ExplainArgs& args) {
   const std::string& wanted = args.rule;
   if (wanted.empty()) {
     std::fputs(list_of_rules().c_str(), stdout);
+    return kExitOk;
+  }
+  for (const Rule* known : verify::verification_rules()) {
+    if (known->id != wanted) continue;
+    const std::string text = fmt::format("{}: {}\n  {}\n  syzygy verify reports it; see docs/verify.md.\n", known->id,
+                                         known->title, known->triggers);
+    std::fputs(text.c_str(), stdout);
     return kExitOk;
   }
   const Rule* rule = find_rule(wanted);

@@ -84,8 +84,32 @@ class ScratchServerTest(VerifyCase):
         every = "-- syzygy:no-transaction\n" + "".join(statement + ";\n" for statement in outside)
         self.migrations("-- syzygy:no-transaction\n" + TABLE + inside, every, PRE + "ALTER ROLE resident NOLOGIN;\nREVOKE reader FROM web;")
         report = self.report(*self.exported(QUERY), code=1)
-        self.assertEqual([(one["migration"], one["line"]) for one in report["findings"]], [("0003", 3)])
-        self.assertEqual(len([line for line in report["assumptions"] if "was skipped" in line]), len(outside) + 1, report["assumptions"])
+        # The last five may also change the schema. The first statement is in line 2.
+        warned = [("skipped-statement", "0002", line) for line in range(len(outside) - 3, len(outside) + 2)]
+        self.assertEqual(
+            [(one["rule"], one["migration"], one["line"]) for one in report["findings"]], [("broken-query", "0003", 3), *warned]
+        )
+        self.assertEqual(len([line for line in report["assumptions"] if "was skipped" in line]), len(outside) - 4, report["assumptions"])
+
+    def test_a_skipped_block_is_a_warning_while_it_is_pending(self):
+        block = "DO $$ BEGIN ALTER ROLE resident NOLOGIN; ALTER TABLE users DROP COLUMN name; END $$;"
+        self.migrations(TABLE + block, PRE + block)
+        flags = self.exported(QUERY)
+        self.assertEqual(self.found(*flags), [("skipped-statement", "0002", 2)])
+        self.assertIn("0002_m.sql:2:1: warning: this statement may change", self.verify(*flags, "--warnings-as-errors", code=1).stdout)
+
+    def test_a_materialized_view_does_not_read_another_database(self):
+        query = f"SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int)"
+        views = [f"CREATE MATERIALIZED VIEW v{i} AS {query} {end};\n" for i, end in enumerate(("-- c\n", "WITH DATA", "WITH NO DATA"))]
+        self.migrations(TABLE + "CREATE EXTENSION dblink;\n" + "".join(views), PRE + "REFRESH MATERIALIZED VIEW v2;")
+        report = self.report(*self.exported(("SELECT n FROM v0, users", "postgres", 1)))
+        self.assertEqual((report["checked"], report["findings"]), (1, []))
+        self.assertIn("0002_m.sql:2:1, which was skipped", "".join(report["assumptions"]))
+
+    def test_explain_knows_the_rules(self):
+        for rule in ("broken-query", "must-be-gone", "result-type", "lost-index", "skipped-statement"):
+            done = subprocess.run([self.command()[0], "explain", rule], capture_output=True, text=True, timeout=BOUND, check=True)
+            self.assertRegex(done.stdout, f"(?s)^{rule}: .*docs/verify.md")
 
     def test_a_word_that_is_not_a_call_skips_nothing(self):
         self.migrations(TABLE, PRE + "DO $$ BEGIN /* was filled by dblink_exec() */ ALTER TABLE users RENAME name TO solo_export; END $$;")
