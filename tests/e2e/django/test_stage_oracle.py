@@ -164,7 +164,8 @@ class OracleTest(unittest.TestCase):
             self.assertEqual(ours.query(rows), theirs.query(rows))
 
         findings = json.loads(self.manage(ours, "syzygylint", "--output", "json", code=1))["findings"]
-        self.assertEqual([one for one in findings if one["group"].startswith("breaks") and one["severity"] != "note"], [])
+        breaks = [one for one in findings if one["group"].startswith("breaks") and one["severity"] != "note"]
+        self.assertEqual([(one["rule"], "shop_widen" in one["message"]) for one in breaks], [("prepared-result-type", True)])
 
     def test_sqlite(self) -> None:
         shop = self.shop()
