@@ -104,6 +104,9 @@ class Visibility {
   // search path selected it, or '' if the connection chose the path; `path`, an array of the schemas on it; and
   // `occupied`, whether `schema` has any table.
   [[nodiscard]] virtual std::string working_schema() const = 0;
+  // A query that returns a row only if no schema on the search path has a table: `schema`, the working schema, or the
+  // default one if none exists.
+  [[nodiscard]] virtual std::string empty_search_path() const = 0;
   // A condition: the schema that the SQL expression names has a table or view that belongs to no extension.
   [[nodiscard]] virtual std::string has_tables(std::string_view schema) const = 0;
   virtual Sql<bool> has_schema(const std::string& name) = 0;

@@ -196,12 +196,9 @@ Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const Query& also) 
                visibility->working_schema() + ") w",
            {application_}});
       // The working schema, if none is recorded and the search path has no tables: see applier/emptied_schema.h.
-      queries.push_back(
-          {"select w.schema from (select coalesce(nullif(s.schema, ''), 'public') as schema, s.path from (" +
-               visibility->working_schema() + ") s) w where not exists (" + last_schema_sql() +
-               ") and not exists (select from pg_catalog.unnest(w.path || w.schema) as p (name) where " +
-               visibility->has_tables("p.name") + ")",
-           {application_}});
+      queries.push_back({"select w.schema from (" + visibility->empty_search_path() + ") w where not exists (" +
+                             last_schema_sql() + ")",
+                         {application_}});
     }
   }
   auto all = db_.query_all(queries);

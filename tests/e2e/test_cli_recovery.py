@@ -129,7 +129,7 @@ class Copies(ProjectTest):
         project = self.project(m0001_trips=TRIPS)
         project.sql(TRIPS)
         project.sql("CREATE TABLE schema_migrations (version varchar PRIMARY KEY)")
-        self.ends(0, project.run("history", "adopt", "--at", "0001"), "schema_migrations stays empty")
+        self.ends(0, project.run("history", "adopt", "--at", "0001"), "schema_migrations", "stays empty")
         self.assertEqual(project.sql("SELECT * FROM schema_migrations"), [])
 
     def test_a_baseline_that_creates_the_tools_table(self) -> None:

@@ -21,6 +21,13 @@ std::string PostgresVisibility::working_schema() const {
       chosen ? "''" : "current_user");
 }
 
+std::string PostgresVisibility::empty_search_path() const {
+  return fmt::format(
+      "select w.schema from (select coalesce(nullif(s.schema, ''), 'public') as schema, s.path from ({}) s) w "
+      "where not exists (select from pg_catalog.unnest(w.path || w.schema) as p (name) where {})",
+      working_schema(), has_tables("p.name"));
+}
+
 std::string PostgresVisibility::has_tables(std::string_view schema) const {
   // Each step asks while it holds its locks. pg_depend has an index by schema, and pg_class has none.
   return fmt::format(

@@ -11,6 +11,7 @@ class PostgresVisibility final : public Visibility {
   PostgresVisibility(PostgresTransactions& db, const ProjectSchemas& schemas) : db_(db), schemas_(schemas) {}
 
   [[nodiscard]] std::string working_schema() const override;
+  [[nodiscard]] std::string empty_search_path() const override;
   [[nodiscard]] std::string has_tables(std::string_view schema) const override;
   Sql<bool> has_schema(const std::string& name) override;
   Sql<void> make_project_schemas() override;
