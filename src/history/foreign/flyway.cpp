@@ -12,15 +12,16 @@ constexpr std::string_view kBaselines =
 
 Sql<void> read_flyway(Driver& db, ForeignHistory& history) {
   const std::string baselines(kBaselines);
+  const std::string repeatables =
+      "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
+      "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)";
   const auto all = ask_all(
       db, history.table,
       {"select version from {table} f where success and version is not null and type not in " + baselines +
            " and type <> 'DELETE' and type not like 'UNDO%' and installed_rank = (select max(installed_rank) from "
            "{table} g where g.version = f.version and g.success) order by installed_rank",
        "select version from {table} where success and type in " + baselines + " order by installed_rank desc",
-       "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
-       "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)",
-       "select version from {table} where not success",
+       repeatables, "select version from {table} where not success",
        "select version from {table} where version is not null and type in ('JDBC', 'SPRING_JDBC', 'CUSTOM')"});
   if (!all) return std::unexpected(all.error());
   const Rows& baseline = (*all)[1];
