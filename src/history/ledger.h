@@ -85,7 +85,7 @@ class Ledger {
   // ---- conditions for Connection::require()
   // Locks the fence row, and requires that it holds this claim. Deferred.
   Sql<void> require_claim(const RunInfo& run);
-  // Locks the fence row, whoever has claimed it. Deferred.
+  // Locks the fence row, regardless of its claim. Deferred.
   Sql<void> lock_row();
   // As is_done() in records.h.
   [[nodiscard]] Query is_done(const Step& step) const;

@@ -44,7 +44,7 @@ class UsageMonitor {
   // Replaces the steps to watch. A step keeps its window unless its removals have changed.
   void watch(PlanRemovals plan);
 
-  // Waits for a sample that begins after this call, with the catalog read anew. False if it was stopped first.
+  // Waits for a sample that begins after this call, and that rereads the catalog. False if it was stopped first.
   bool refresh(const std::stop_token& stop);
 
   // By the latest sample, the first step that must not run yet: of all steps, or only `id`. A step with a reason to

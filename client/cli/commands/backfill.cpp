@@ -83,7 +83,7 @@ class BackfillCommand {
   }
 
  private:
-  // Those that the command names. The daemon is told about all.
+  // Those that the command names. The report to the daemon lists all.
   Result<Backfills> read() {
     auto backfills = target_.backfills();
     if (!backfills) return backfills;

@@ -54,7 +54,8 @@ Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migrat
     activity_.emplace(s);
     if (window_ >= s.timeout) {
       context_.reporter.warn("--timeout " + duration_text(s.timeout) + " is not longer than --unused-for " +
-                             duration_text(window_) + ", so this run cannot apply the plan: each run watches anew");
+                             duration_text(window_) +
+                             ", so this run cannot apply the plan: each run starts a new window");
     }
   }
   monitor_->watch(std::move(*plan));
