@@ -9,21 +9,31 @@
 #   COPY --from=syzygy-client / /usr/local/
 #
 # The same sources on the same packages give the same files, whose times are those of SOURCE_DATE_EPOCH.
-# BASE must be a Debian 12 or 13.
+# To use the programs that `./dev package image` has built instead of compiling them, add --build-context programs=dist/image.
+# BASE, on which the image runs, must be a Debian 12 or 13. BUILD_BASE, whose libraries are bundled, must be a Debian 13.
 ARG BASE=docker.io/library/debian:trixie-slim
+ARG BUILD_BASE=docker.io/library/debian:trixie-slim
 
-FROM ${BASE} AS build
+FROM ${BUILD_BASE} AS build
 WORKDIR /src
 COPY dev packages.txt ./
-RUN ./dev install build run package image && rm -rf /var/lib/apt/lists/*
+RUN ./dev install build package && rm -rf /var/lib/apt/lists/*
 COPY . .
 ARG SOURCE_DATE_EPOCH=0
 # The commit that the programs name beside their version: --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)"
 ARG SYZYGY_COMMIT=
 RUN ./dev package image
 
+FROM scratch AS programs
+COPY --from=build /src/dist/image /
+
+FROM ${BASE} AS tools
+WORKDIR /src
+COPY dev packages.txt ./
+RUN ./dev install image
+
 FROM scratch AS client
-COPY --from=build /src/dist/image/client /
+COPY --from=programs /client /
 USER 7410:7410
 ENTRYPOINT ["/bin/syzygy"]
 
@@ -33,12 +43,12 @@ RUN groupadd --system --gid 7410 syzygy \
  && install -d -o syzygy -g syzygy -m 0700 /var/lib/syzygy \
  && rm -f /etc/*-
 # What `syzygy lint --since` and `syzygy check --base` ask of git is in this one file; Debian's package would bring Perl.
-COPY --from=build /usr/bin/git /usr/bin/
+COPY --from=tools /usr/bin/git /usr/bin/
 # The Helm chart's CronJob checks the rollout with kubectl before it votes.
-COPY --from=build /usr/bin/kubectl /usr/bin/
-COPY --from=build /usr/share/doc/kube*/copyright /usr/share/doc/kubectl/
-COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /src/dist/image/both /usr/local/
+COPY --from=tools /usr/bin/kubectl /usr/bin/
+COPY --from=tools /usr/share/doc/kube*/copyright /usr/share/doc/kubectl/
+COPY --from=tools /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=programs /both /usr/local/
 USER 7410:7410
 VOLUME /var/lib/syzygy
 EXPOSE 7410 7411
