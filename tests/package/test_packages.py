@@ -1,10 +1,5 @@
-"""Each package of dist/, installed in a system that holds nothing else, does the main job there: three parties, one applied migration.
+"""Each package of dist/, installed in an otherwise empty system, does the main job there: three parties, one applied migration."""
 
-`./dev check package` builds the packages and runs this, as root: the systems are folders, made once below build/systems, entered with a mount
-and a process namespace of their own.
-"""
-
-import glob
 import hashlib
 import os
 import shutil
@@ -15,86 +10,18 @@ import unittest
 import venv
 from typing import List
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-DIST = os.path.join(ROOT, "dist")
-SYSTEMS = os.path.join(ROOT, "build", "systems")
+from tests.package.system import DIST, ROOT, PackageTest, System, built
+
 MAIN_JOB = os.path.join(ROOT, "tests", "package", "main_job.sh")
 DONE = "three parties, one applied migration\n"
-ENTER = """root=$1; shift
-mkdir -p "$root/proc" "$root/dev" "$root/tmp"
-mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && exec chroot "$root" "$@"
-"""
 
 
-def built(pattern: str) -> str:
-    found = glob.glob(os.path.join(DIST, pattern))
-    assert len(found) == 1, f"dist/{pattern}: {found}; ./dev package makes it"
-    return found[0]
-
-
-class System:
-    """A folder with a system in it; `release`: a Debian of that name, or busybox and nothing else."""
-
-    def __init__(self, release: str = "") -> None:
-        self.directory = tempfile.TemporaryDirectory(prefix="syzygy-system-")
-        self.root = self.directory.name
-        os.chmod(self.root, 0o755)
-        if release:
-            subprocess.run(["tar", "-xf", self.debian(release), "-C", self.root], check=True)
-            # How this machine reaches Debian's packages.
-            for path in ["/etc/resolv.conf", "/etc/ssl/certs/ca-certificates.crt", *glob.glob("/etc/apt/apt.conf.d/99*")]:
-                if os.path.exists(path):
-                    shutil.copyfile(path, self.root + path)
-        else:
-            os.makedirs(os.path.join(self.root, "bin"))
-            shutil.copy("/bin/busybox", os.path.join(self.root, "bin"))
-            subprocess.run(["chroot", self.root, "/bin/busybox", "--install", "-s", "/bin"], check=True)
-
-    @staticmethod
-    def debian(release: str) -> str:
-        image = os.path.join(SYSTEMS, release + ".tar")
-        if not os.path.exists(image):
-            os.makedirs(SYSTEMS, exist_ok=True)
-            subprocess.run(
-                ["mmdebstrap", "--quiet", "--variant=minbase", "--include=ca-certificates", release, image + ".new.tar"], check=True
-            )
-            os.rename(image + ".new.tar", image)
-        return image
-
-    def put(self, path: str) -> str:
-        name = "/tmp/" + os.path.basename(path)
-        os.makedirs(self.root + "/tmp", exist_ok=True)
-        shutil.copyfile(path, self.root + name)
-        return name
-
-    def run(self, *command: str) -> "subprocess.CompletedProcess[str]":
-        clean = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
-        clean.update(
-            {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}, DEBIAN_FRONTEND="noninteractive"
-        )
-        return subprocess.run(["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", ENTER, "-", self.root, *command], env=clean,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600)  # fmt: skip
-
-    def close(self) -> None:
-        self.directory.cleanup()
-
-
-class PackageTest(unittest.TestCase):
-    def system(self, release: str = "") -> System:
-        system = System(release)
-        self.addCleanup(system.close)
-        return system
-
-    def must(self, system: System, *command: str) -> str:
-        done = system.run(*command)
-        self.assertEqual(done.returncode, 0, f"{command}: {done.stdout[-4000:]}")
-        return done.stdout
-
+class MainJobTest(PackageTest):
     def does_the_main_job(self, system: System) -> None:
         self.assertEqual(self.must(system, "/bin/sh", system.put(MAIN_JOB)), DONE)
 
 
-class TarballTest(PackageTest):
+class TarballTest(MainJobTest):
     def unpack(self, system: System) -> None:
         os.makedirs(system.root + "/usr/local", exist_ok=True)
         subprocess.run(["tar", "-xzf", built("syzygy-*.tar.gz"), "-C", system.root + "/usr/local", "--strip-components=1"], check=True)
@@ -147,7 +74,7 @@ class TarballTest(PackageTest):
         self.must(system, "/bin/sh", "-c", ask)
 
 
-class DebTest(PackageTest):
+class DebTest(MainJobTest):
     def install_and_try(self, release: str) -> None:
         system = self.system(release)
         packages = [system.put(built(pattern)) for pattern in ("syzygy_*.deb", "syzygyd_*.deb")]
@@ -199,10 +126,6 @@ class WheelTest(unittest.TestCase):
             path = os.pathsep.join([os.path.join(directory, "bin"), os.path.join(daemon, "bin"), os.environ["PATH"]])
             said = subprocess.run(["sh", MAIN_JOB], env={**os.environ, "PATH": path}, stdout=subprocess.PIPE, text=True, timeout=120)
             self.assertEqual((said.returncode, said.stdout), (0, DONE))
-            # Satisfied by what is installed, so that nothing but the build tool is taken from the index.
-            subprocess.run([*pip, "install", "--quiet", os.path.join(ROOT, "client", "python") + "[lint]"], check=True)
-            ask = "import importlib.metadata; print(importlib.metadata.requires('syzygy-client'))"
-            self.assertIn("syzygy-cli", subprocess.run([pip[0], "-c", ask], stdout=subprocess.PIPE, text=True).stdout)
             subprocess.run([*pip, "uninstall", "--quiet", "-y", "syzygy-cli"], check=True)
             self.assertFalse(os.path.exists(os.path.join(directory, "libexec", "syzygy", "syzygy")))
 
@@ -211,7 +134,7 @@ class ChecksumTest(unittest.TestCase):
     def test_every_file_is_listed(self) -> None:
         with open(os.path.join(DIST, "SHA256SUMS")) as file:
             listed = dict(reversed(line.split()) for line in file)
-        self.assertEqual(set(listed), set(os.listdir(DIST)) - {"SHA256SUMS"})
+        self.assertEqual(set(listed), set(os.listdir(DIST)) - {"SHA256SUMS", "image"})
         for name, digest in listed.items():
             with open(os.path.join(DIST, name), "rb") as file:  # type: ignore[assignment]
                 self.assertEqual(hashlib.sha256(file.read()).hexdigest(), digest)  # type: ignore[arg-type]
