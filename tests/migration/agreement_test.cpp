@@ -14,6 +14,7 @@
 #include "base/sha256.h"
 #include "migration/plan/plan.h"
 #include "migration/rewrite/layout.h"
+#include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/split.h"
 #include "migration/rules/linter.h"
 #include "migration/schema/replay.h"
@@ -288,7 +289,13 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
       EXPECT_EQ(told(plan->steps[first + i].decision), split->parts[i].stage) << "plan, of part " << i + 1;
       EXPECT_EQ(report.stages[i], split->parts[i].stage) << "lint, of part " << i + 1;
     }
-    if (options.unclear == Stage::kPreDeploy) continue;  // whoever says that is told what it breaks
+    if (options.unclear == Stage::kPreDeploy) continue;                     // whoever says that is told what it breaks
+    if (has_own_transactions(Dialect::kPostgres, migrations->back().up)) {  // which are separated, but not rewritten
+      std::string joined;
+      for (const SplitPart& part : split->parts) joined += part.up;
+      EXPECT_EQ(joined, migrations->back().up.text);
+      continue;
+    }
     for (const Finding& finding : report.findings) {
       EXPECT_FALSE(is_mended_by_split(finding.rule->id) && !finding.ignored_because)
           << finding.rule->id << ": " << finding.message;

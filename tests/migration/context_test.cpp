@@ -249,6 +249,8 @@ TEST(OwnTransactions, AreKeptWholeAndCutBetween) {
                           "post_deploy: ALTER TABLE users DROP bio;\n"));
   EXPECT_THAT(parts_of(block + "ALTER TABLE users ADD a int;"), IsEmpty());
   EXPECT_THAT(parts_of("ALTER TABLE users DROP email;\n" + block), ElementsAre("SPLIT_ORDER"));
+  EXPECT_THAT(parts_of("BEGIN; COMMENT ON TABLE users IS 'x'; COMMIT; BEGIN; ALTER TABLE users DROP email; COMMIT;"),
+              IsEmpty());
   EXPECT_THAT(parts_of("BEGIN; ALTER TABLE users ADD a int; UPDATE users SET a = 1; COMMIT; ALTER TABLE users ALTER a "
                        "SET NOT NULL;"),
               ElementsAre("TRANSACTION_CONTROL"));

@@ -44,6 +44,7 @@ class TransactionSplitter {
     analyses_ = analyses_of(options_.dialect, statements_, directory_, migration_.schema);
     chunks_ = cut_chunks(options_.dialect, migration_.up.text, statements_);
     if (auto separable = check_separable(); !separable) return std::unexpected(separable.error());
+    whole_ = inferred_stage();
     for (std::size_t first = 0, end = 0; first < statements_.size(); first = end) {
       end = first + 1;
       while (end < statements_.size() && !starts_with_kind(analyses_[end], ActionKind::kBegin) &&
@@ -109,6 +110,15 @@ class TransactionSplitter {
     return part;
   }
 
+  // The stage that `migrate` infers for the unsplit file, if there is one.
+  [[nodiscard]] std::optional<Stage> inferred_stage() const {
+    const Migration file = part_of_file(0, statements_.size());
+    Schema after = directory_;
+    const auto classified = classify(analyses_, false, options_.stages.new_constraint, after);
+    const StageDecision decision = decide_stage(file, file.up, statements_, analyses_, classified, options_.stages);
+    return decision.question ? std::nullopt : std::optional(decision.stage);
+  }
+
   Result<void> add_parts(std::size_t first, std::size_t end, bool block) {
     const Migration part = part_of_file(first, end);
     std::vector<SplitPart> parts;
@@ -129,15 +139,15 @@ class TransactionSplitter {
       database_->begin_migration();
       for (const Analysis& analysis : analyses) database_->apply(analysis);
     }
-    const Stage so_far = result_.parts.empty() ? Stage::kPreDeploy : result_.parts.back().stage;
+    const Stage so_far = result_.parts.empty() ? whole_.value_or(Stage::kPreDeploy) : result_.parts.back().stage;
     if (parts.empty()) {
       const StageDecision decision =
           decide_stage(part, part.up, slice(statements_), analyses, classified, options_.stages);
-      if (decision.question)
+      if (decision.question && !whole_)
         return refuse(first, "TRANSACTION_CONTROL", "this transaction has no single stage: it " + decision.why);
       const bool neutral = std::ranges::all_of(
           classified, [](const ClassifiedStatement& one) { return one.whole.verdict == Verdict::kNeutral; });
-      parts.push_back({neutral ? so_far : decision.stage, false, part.up.text, {}});
+      parts.push_back({neutral ? so_far : whole_.value_or(decision.stage), false, part.up.text, {}});
     }
     if (so_far == Stage::kPostDeploy && parts.front().stage == Stage::kPreDeploy) {
       return refuse(first, "SPLIT_ORDER",
@@ -154,6 +164,7 @@ class TransactionSplitter {
   std::vector<Statement> statements_;
   std::vector<Analysis> analyses_;
   Chunks chunks_;
+  std::optional<Stage> whole_;  // if set, the stage of every part that is not rewritten
   SplitResult result_;
   bool rewritten_ = false;
 };
