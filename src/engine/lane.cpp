@@ -471,12 +471,6 @@ void Lane::look_at_moved() {
     Slot* slot = slot_of(moved[i].key);
     if (slot == nullptr || slot->frozen()) continue;
     if (slot->loaded() && moved[i].version && slot->version() == moved[i].version) continue;
-#ifdef SYZYGY_PLANTED_BUGS
-    if (slot->loaded() && moved[i].version && PLANTED_IN_ENGINE(hint_trusted)) {
-      slot->believe(*moved[i].version);
-      continue;
-    }
-#endif
     const auto taken = load(*slot, !recovering_);
     if (slot->has_commands()) put_to_work(*slot);  // the record regressed
     if (!taken && !slot->frozen()) {               // the read failed, but local watchers still need the change
@@ -602,15 +596,6 @@ bool Lane::settle_unchanged(Slot& slot) {
 std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vector<Change>& changes) {
   pass_kill_points("engine.before_commit", folded);
   for (Slot* slot : folded) ++slot->attempts;
-  if (PLANTED_IN_ENGINE(reply_before_commit)) {
-    for (Slot* slot : folded) {
-      slot->committed({});
-      slot->serve_reads(nullptr);
-    }
-    static_cast<void>(store_.commit(changes));
-    for (Slot* slot : folded) slot->unload();
-    return {};
-  }
   const Steady began = time_.steady();
   const Duration sent = time_.boot();
   const auto results = store_.commit(changes);
@@ -656,32 +641,6 @@ std::vector<Slot*> Lane::commit(const std::vector<Slot*>& folded, const std::vec
     }
     const bool conflict = result.outcome == CommitOutcome::kConflict;
     Counters::add(conflict ? counters_->conflicts : counters_->unknown_commits);
-#ifdef SYZYGY_PLANTED_BUGS
-    if (conflict && PLANTED_IN_ENGINE(conflict_keeps_cache)) {
-      const auto loaded = store_.load(folded[i]->key());
-      if (loaded && *loaded) folded[i]->believe((*loaded)->version);
-      again.push_back(folded[i]);
-      continue;
-    }
-    if (conflict && PLANTED_IN_ENGINE(commands_lost_on_conflict)) {
-      folded[i]->unload();
-      continue;
-    }
-    if (!conflict && PLANTED_IN_ENGINE(unknown_is_failure)) {
-      refuse(*folded[i], Error{ErrorCode::kAborted, "COMMIT_FAILED", "the commit failed", {}, std::nullopt});
-      folded[i]->unload();
-      continue;
-    }
-    const bool taken_for_done =
-        (!conflict && PLANTED_IN_ENGINE(unknown_is_success)) ||
-        (conflict && PLANTED_IN_ENGINE(renewals_lost_on_conflict) && folded[i]->only_renewals());
-    if (taken_for_done) {
-      folded[i]->committed({});
-      folded[i]->serve_reads(nullptr);
-      folded[i]->unload();
-      continue;
-    }
-#endif
     folded[i]->unload();
     if (result.held) {
       [[maybe_unused]] const auto taken =

@@ -2,7 +2,8 @@
 // faulty store. The mechanism is in base/planted.h.
 //
 // PLANTED_IN_ENGINE(name) is always false, except in the simulation's syzygy_engine_planted, where it is true for the
-// bug selected at run time. tests/sim/planted_test.cpp checks that rows and uses match.
+// bug selected at run time. A bug that needs more than one line is in tests/sim/planted_lane.patch.
+// tests/sim/planted_test.cpp checks that rows and uses match.
 #pragma once
 
 #include "base/planted.h"

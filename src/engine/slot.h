@@ -109,10 +109,6 @@ class Slot {
   // Fails every wait with `error` when the engine stops.
   virtual void end_waits(const Error& error) = 0;
 
-#ifdef SYZYGY_PLANTED_BUGS
-  void believe(const Version& version) { version_ = version; }  // pretends that it is cached
-#endif
-
   // The lane's bookkeeping.
   std::uint64_t number = 0;  // creation order
   bool in_work = false;

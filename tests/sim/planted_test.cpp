@@ -64,7 +64,8 @@ bool among(const std::string& guards, const std::string& one) {
 }
 
 std::string sources() {
-  std::string all;
+  std::ifstream patch(test::source_path("tests/sim/planted_lane.patch"));
+  std::string all(std::istreambuf_iterator<char>(patch), {});
   for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/engine"))) {
     if (entry.path().filename() == "planted.h") continue;
     std::ifstream file(entry.path());
