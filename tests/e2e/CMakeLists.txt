@@ -58,6 +58,7 @@ endforeach()
 e2e_python(e2e_ci tests.e2e.test_ci SYZYGY=$<TARGET_FILE:syzygy>)
 if(SYZYGY_ONCE)
   e2e_python(e2e_dev tests.e2e.test_dev)
+  e2e_python(e2e_tidy_tests tests.e2e.test_tidy_tests)
 endif()
 if(NOT SYZYGY_SANITIZE)  # what links against the installed library would have to be instrumented, too
   e2e_python(e2e_install tests.e2e.test_install SYZYGYD=$<TARGET_FILE:syzygyd> SYZYGY=$<TARGET_FILE:syzygy>

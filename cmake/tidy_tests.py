@@ -1,0 +1,67 @@
+"""Runs clang-tidy on each C++ test file that tests/tidy_exempt.txt does not list: ``tidy_tests.py BUILD RECORDS``.
+
+The list holds the files that are older than this check, and can only shrink. Passes are recorded and skipped as in tidy.py.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import tidy
+
+EXEMPT = "tests/tidy_exempt.txt"
+
+
+def entries(text: str) -> set[str]:
+    return {line for line in text.splitlines() if line and not line.startswith("#")}
+
+
+def committed_lists(root: Path) -> list[set[str]]:
+    """Every committed version of the list; none outside a git checkout."""
+
+    def git(*arguments: str) -> str:
+        return subprocess.run(["git", "-C", str(root), *arguments], capture_output=True, text=True, check=False).stdout
+
+    return [entries(git("show", f"{commit}:./{EXEMPT}")) for commit in git("log", "--format=%H", "--diff-filter=AM", "--", EXEMPT).split()]
+
+
+def read_exempt(root: Path) -> set[Path]:
+    exempt = entries((root / EXEMPT).read_text())
+    if added := exempt - exempt.intersection(*committed_lists(root)):
+        sys.exit(f"error: {EXEMPT} can only shrink, but {min(added)} was added\nhint: remove that line, and fix the file's findings.")
+    if missing := {name for name in exempt if not (root / name).exists()}:
+        sys.exit(f"error: {EXEMPT} lists {min(missing)}, which does not exist\nhint: remove that line.")
+    return {root / name for name in exempt}
+
+
+def units_to_check(root: Path, build: Path) -> list[dict[str, str]]:
+    """A compile command for each file by itself, with the flags of the unity file that includes it."""
+    exempt = read_exempt(root)
+    units = {}
+    for unit in json.loads((build / "compile_commands.json").read_text()):
+        compiled = unit["file"]
+        sources = re.findall(r'^#include "(.*)"', Path(compiled).read_text(), re.MULTILINE) if "/Unity/" in compiled else [compiled]
+        for source in sources:
+            if Path(source).is_relative_to(root / "tests") and Path(source) not in exempt:
+                units[source] = {**unit, "file": source, "command": unit["command"].replace(compiled, source)}
+    return list(units.values())
+
+
+def main(root: Path, build: Path, records: Path) -> int:
+    units = units_to_check(root, build)
+    version = subprocess.run([tidy.TIDY[0], "--version"], capture_output=True, check=True).stdout
+    settings = version + (root / ".clang-tidy").read_bytes() + Path(tidy.__file__).read_bytes()
+    records.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory() as database, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        Path(database, "compile_commands.json").write_text(json.dumps(units))
+        results = list(pool.map(lambda unit: tidy.check(unit, Path(database), records, settings), units))
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(tidy.ROOT, Path(sys.argv[1]).resolve(), Path(sys.argv[2])))
