@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <memory>
 
+#include "address/libpq_version.h"
 #include "base/name.h"
 
 namespace syzygy::address {
@@ -378,6 +379,11 @@ std::string conninfo(const Pairs& keywords) {
     text += "' ";
   }
   return text;
+}
+
+std::string libpq_version() {
+  const int version = PQlibVersion();
+  return std::to_string(version / 10'000) + "." + std::to_string(version % 10'000);
 }
 
 }  // namespace syzygy::address

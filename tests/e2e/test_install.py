@@ -4,6 +4,7 @@ Run by ctest (e2e_install) through in_venv.py. $SYZYGY and $SYZYGYD name the bin
 """
 
 import contextlib
+import ctypes
 import glob
 import os
 import re
@@ -45,6 +46,17 @@ class InstallTest(unittest.TestCase):
         for program in ("syzygy", "syzygyd"):
             said = subprocess.run([os.path.join(self.prefix, "bin", program), "--version"], capture_output=True, text=True, timeout=60)
             self.assertRegex(said.stdout, rf"^{program} \d+\.\d+\.\d+")
+
+    def test_the_versions_of_the_parser_and_of_libpq_follow_the_first_line(self) -> None:
+        def version(program: str) -> list[str]:
+            return subprocess.check_output([os.path.join(self.prefix, "bin", program), "--version"], text=True, timeout=60).splitlines()
+
+        libpq = "libpq {}.{}".format(*divmod(ctypes.CDLL("libpq.so.5").PQlibVersion(), 10_000))
+        self.assertEqual(version("syzygyd")[1:], [libpq])
+        self.assertRegex(
+            "\n".join(version("syzygy")),
+            rf"^syzygy \d+\.\d+\.\d+\nPostgreSQL parser \d\d\.\d+\n{re.escape(libpq)}\nSQLite 3\.\d+\.\d+$",
+        )
 
     def test_the_unit_starts_what_was_installed(self) -> None:
         unit = read(self.prefix, "lib", "systemd", "system", "syzygyd.service")

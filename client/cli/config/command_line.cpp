@@ -8,11 +8,13 @@
 #include <string_view>
 
 #include "address/address.h"
+#include "address/libpq_version.h"
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/version.h"
 #include "client/cli/config/configuration.h"
 #include "client/cli/config/flags.h"
+#include "migration/sql/parser_version.h"
 
 namespace syzygy::cli {
 namespace {
@@ -25,6 +27,12 @@ Example, run in the pipeline of each of three clusters:
   syzygy migrate --target orders --party eu-west --quorum 3 --database postgresql://orders@db/orders --dir migrations
 
 )";
+
+// Scripts read the first line, so it has only the name and the version.
+std::string version_text() {
+  return "syzygy " + std::string(kVersion) + "\nPostgreSQL parser " + parser_version(Dialect::kPostgres) + "\nlibpq " +
+         address::libpq_version() + "\nSQLite " + parser_version(Dialect::kSqlite);
+}
 
 // For the commands that do not write their own footer.
 void add_examples(CLI::App& app) {
@@ -123,7 +131,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
                                      const std::function<const char*(const std::string&)>& environment, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across clusters", "syzygy"};
   app.footer(std::string(kIntroduction) + kExitCodesHelp);
-  app.set_version_flag("--version", "syzygy " + std::string(kVersion));
+  app.set_version_flag("--version", version_text());
   std::string config;
   app.add_option("--config", config, "Configuration file [./syzygy.toml, if it exists]")->envname("SYZYGY_CONFIG");
   app.require_subcommand(1);

@@ -1,0 +1,13 @@
+// parser_version.h - the versions of the libraries that parse SQL, on which inferred stages can depend.
+#pragma once
+
+#include <string>
+
+#include "migration/sql/dialect.h"
+
+namespace syzygy {
+
+// The PostgreSQL release from which libpg_query was taken, such as "17.4", or the version of SQLite. (dialect.cpp)
+std::string parser_version(Dialect dialect);
+
+}  // namespace syzygy
