@@ -36,8 +36,10 @@ add_custom_command(
   DEPENDS ${HEALTH}
   VERBATIM)
 # All that the build writes itself and the sources include; src/transport/http adds its own.
-add_custom_target(generated DEPENDS ${OUT}/v1/syzygy.pb.h ${OUT}/v1/syzygy.grpc.pb.h ${OUT}/v1/audit.pb.h ${OUT}/v1/audit.grpc.pb.h
-  ${OUT}/v1/activity.pb.h ${OUT}/v1/activity.grpc.pb.h ${OUT}/rpc/status.pb.h ${HEALTH_OUT}/health.pb.h)
+if(PROJECT_IS_TOP_LEVEL)  # a parent project may have a target of this name
+  add_custom_target(generated DEPENDS ${OUT}/v1/syzygy.pb.h ${OUT}/v1/syzygy.grpc.pb.h ${OUT}/v1/audit.pb.h ${OUT}/v1/audit.grpc.pb.h
+    ${OUT}/v1/activity.pb.h ${OUT}/v1/activity.grpc.pb.h ${OUT}/rpc/status.pb.h ${HEALTH_OUT}/health.pb.h)
+endif()
 add_library(syzygy_proto STATIC ${OUT}/v1/syzygy.pb.cc ${OUT}/v1/syzygy.grpc.pb.cc ${OUT}/v1/audit.pb.cc ${OUT}/v1/audit.grpc.pb.cc ${OUT}/rpc/status.pb.cc
   ${OUT}/v1/activity.pb.cc ${OUT}/v1/activity.grpc.pb.cc ${HEALTH_OUT}/health.pb.cc)
 set_target_properties(syzygy_proto PROPERTIES UNITY_BUILD OFF)  # each file of protoc has tables of the same names
