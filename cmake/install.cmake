@@ -2,13 +2,6 @@
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-# Where packages keep the libraries that not every Debian has (packaging/make.py); elsewhere that folder is not there, and nothing is missed.
-foreach(program IN ITEMS syzygy syzygyd)
-  if(SYZYGY_PRIVATE_LIBRARIES)
-    set_target_properties(${program} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/${program}")
-  endif()
-endforeach()
-
 # install_pages(PROGRAM SECTION COMPONENT): the manual and the completions, made from what the program's --help says.
 function(install_pages program section component)
   find_package(Python3 QUIET COMPONENTS Interpreter)
