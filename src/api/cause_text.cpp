@@ -1,13 +1,96 @@
 #include "api/cause_text.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/name.h"
 #include "base/shell.h"
+#include "base/step_order.h"
+#include "round/election.h"
 #include "round/last_outcome.h"
 
 namespace syzygy::api {
+namespace {
+
+// One of two rounds whose plans differ, at the first difference.
+struct PlanSide {
+  const round::Round* owner = nullptr;
+  const Step* step = nullptr;  // nullptr: the plan ends before the difference
+  std::vector<const round::Member*> members;
+};
+
+PlanSide plan_side(const round::Round& r, std::vector<Step>::const_iterator step, const round::Round& other) {
+  PlanSide side{&r, step == r.plan.steps.end() ? nullptr : &*step, {}};
+  for (const round::Member& member : r.members) {
+    // A party whose round has ended may have returned with the other plan.
+    const bool holds_plan = round::is_final(r.state) ? round::counting_member(other, member.party) == nullptr
+                                                     : member.standing == round::Standing::kLive;
+    if (holds_plan) side.members.push_back(&member);
+  }
+  return side;
+}
+
+// "eu-west, us-east (client 0.1.0, 0.2.0)". Not every client sends its version.
+std::string parties_and_clients(const PlanSide& side) {
+  std::set<PartyName> parties;
+  std::set<std::string> versions;
+  for (const round::Member* member : side.members) {
+    parties.insert(member->party);
+    if (!member->client_version.empty() && versions.size() < kNamesInText) versions.insert(member->client_version);
+  }
+  std::string clients;
+  for (const std::string& version : versions) clients += (clients.empty() ? "" : ", ") + version;
+  return names_of(parties) + (clients.empty() ? "" : " (client " + clients + ")");
+}
+
+// Both plans have a step with this ID.
+std::optional<std::string> classified_differently(const round::Record& record, PlanSide a, PlanSide b) {
+  if (a.step->content != b.step->content || a.step->direction != b.step->direction) return std::nullopt;
+  if (std::pair{b.step->stage, !b.step->atomic} < std::pair{a.step->stage, !a.step->atomic}) std::swap(a, b);
+  const bool stages_differ = a.step->stage != b.step->stage;
+  const bool modes_differ = a.step->atomic != b.step->atomic;
+  const auto value = [&](const PlanSide& side) {
+    std::string text = stages_differ ? "has stage " + std::string(to_string(side.step->stage)) : "";
+    if (stages_differ && modes_differ) text += " and ";
+    if (modes_differ) text += side.step->atomic ? "runs in a transaction" : "runs without a transaction";
+    return text + " for " + parties_and_clients(side);
+  };
+  const std::string advice =
+      modes_differ ? "use the same client build (see syzygy --version) and settings for this migration in all regions"
+                   : kStageAdvice;
+  return "step " + step_called(record, *a.owner, a.step->id) + " has the same checksum in both plans; it " + value(a) +
+         ", but " + value(b) + "; " + advice;
+}
+
+// A plan for one stage omits the steps of the other stage, so a different stage looks like a missing migration.
+std::optional<std::string> omitted_from_stage(const round::Record& record, const PlanSide& with,
+                                              const PlanSide& without) {
+  const Step& step = *with.step;
+  const Plan& other = without.owner->plan;
+  if (other.stage == PlanStage::kAll || step.direction != Direction::kUp ||
+      std::ranges::find(other.steps, step.id, &Step::id) != other.steps.end()) {
+    return std::nullopt;
+  }
+  bool shipped = false;
+  for (const round::Member* member : without.members) {
+    const round::Release* release = record.catalog->find(member->release);
+    if (release != nullptr && release->exact) {
+      if (!record.catalog->contains(release->steps, round::key_of(step))) return std::nullopt;
+      shipped = true;
+    } else if (record.ballots.contains(member->party)) {
+      return std::nullopt;  // a vote counts for a migration whatever its stage, so this party lacks it
+    }
+  }
+  const std::string text = "step " + step_called(record, *with.owner, step.id) + " is in the " +
+                           std::string(to_string(other.stage)) + " plan of " + parties_and_clients(with) +
+                           ", but not in that of " + parties_and_clients(without);
+  return text +
+         (shipped ? ", whose release has the same migration; check --to, and " : "; deploy the same migrations, and ") +
+         kStageAdvice;
+}
+
+}  // namespace
 
 std::string count_of(std::size_t n, const char* one, const char* many) {
   return std::to_string(n) + " " + (n == 1 ? one : many);
@@ -23,6 +106,24 @@ std::string step_called(const round::Record& record, const round::Round& r, cons
   const auto step = std::ranges::find(r.plan.steps, id, &Step::id);
   const std::string name = step == r.plan.steps.end() ? "" : round::name_of(record, *step);
   return name.empty() ? id.value : name;
+}
+
+std::optional<std::string> classification_difference(const round::Record& record, const round::Round& a,
+                                                     const round::Round& b) {
+  if (a.plan.stage != b.plan.stage || a.plan.opaque || b.plan.opaque ||
+      a.plan.on_applier_lost != b.plan.on_applier_lost) {
+    return std::nullopt;
+  }
+  const auto [in_a, in_b] = std::ranges::mismatch(a.plan.steps, b.plan.steps);
+  PlanSide first = plan_side(a, in_a, b);
+  PlanSide second = plan_side(b, in_b, a);
+  if (first.step == nullptr ||
+      (second.step != nullptr && compare_ids(second.step->id.value, first.step->id.value) < 0)) {
+    std::swap(first, second);
+  }
+  if (first.step == nullptr || first.members.empty() || second.members.empty()) return std::nullopt;
+  if (second.step != nullptr && second.step->id == first.step->id) return classified_differently(record, first, second);
+  return omitted_from_stage(record, first, second);
 }
 
 NextCommand suggest(std::vector<std::string> arguments, std::string does) {

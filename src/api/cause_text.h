@@ -1,7 +1,8 @@
-// cause_text.h - the phrases and suggested commands that the causes (cause.h) share. Internal to src/api.
+// cause_text.h - the phrases and suggested commands that the causes (cause.h) and the API's responses share.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,8 @@ namespace syzygy::api {
 inline constexpr std::size_t kNamesInText = 8;
 inline constexpr std::size_t kCommandsPerKind = 3;
 inline constexpr char kReasonPlaceholder[] = "...";
+inline constexpr char kStageAdvice[] =
+    "use the same client build (see syzygy --version) and stage settings in all regions";
 
 template <class Names>
 std::string names_of(const Names& names) {
@@ -29,6 +32,12 @@ std::string count_of(std::size_t n, const char* one, const char* many);
 std::string with_stop(std::string text);
 // The step's name if it is known, otherwise its ID.
 std::string step_called(const round::Record& record, const round::Round& r, const StepId& id);
+
+// If the first difference between the plans can come from the clients' builds or settings instead of their migrations:
+// the step, what each side makes of it, the client versions and advice, without a full stop. The order of the rounds
+// does not affect the text.
+std::optional<std::string> classification_difference(const round::Record& record, const round::Round& a,
+                                                     const round::Round& b);
 
 // A syzygy command with these arguments.
 NextCommand suggest(std::vector<std::string> arguments, std::string does);

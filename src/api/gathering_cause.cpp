@@ -194,8 +194,11 @@ class Gathering {
       // The majority comes first, so that both rounds give the same text.
       std::pair sides{with_release(r_, out_.here), with_release(*other, there)};
       if (out_.here.size() < there.size()) std::swap(sides.first, sides.second);
-      because("The plans of " + sides.first + " and of " + sides.second + " differ: " +
-              round::first_difference(r_.plan, other->plan) + ". Deploy the same migrations in all regions.");
+      because(
+          "The plans of " + sides.first + " and of " + sides.second + " differ: " +
+          classification_difference(record_, r_, *other)
+              .value_or(round::first_difference(r_.plan, other->plan) + ". Deploy the same migrations in all regions") +
+          ".");
       out_.counts.push_back(std::to_string(there.size()) + " with a different plan");
     }
   }
@@ -218,8 +221,9 @@ class Gathering {
       for (const round::Member& member : other.members) {
         if (here_.contains(member.party) || is_behind(member.party) || !explained_.insert(member.party).second)
           continue;
-        because(member.party.value +
-                " joined with a different plan and left: " + round::first_difference(r_.plan, other.plan) + ".");
+        because(member.party.value + " joined with a different plan and left: " +
+                classification_difference(record_, r_, other).value_or(round::first_difference(r_.plan, other.plan)) +
+                ".");
         out_.counts.emplace_back("1 joined with a different plan and left");
       }
     }
@@ -227,9 +231,18 @@ class Gathering {
 
   void explain_visits() {
     for (const auto& [party, visit] : record_.visits) {
-      if (here_.contains(party) || explained_.contains(party) || is_behind(party) || visit.at < r_.opened_at) continue;
+      if (here_.contains(party) || explained_.contains(party) || visit.at < r_.opened_at) continue;
+      const bool has_steps = compare_ids(visit.last_step, r_.plan.steps.back().id.value) >= 0;
+      if (has_steps && r_.plan.stage == PlanStage::kPreDeploy && !r_.plan.opaque && round::is_forward(r_.plan)) {
+        explained_.insert(party);
+        because(party.value + " had nothing pending although it has migrations up to " + visit.last_step + ", so " +
+                name_of(0) + " may have another stage there; " + kStageAdvice + ".");
+        out_.counts.emplace_back("1 with nothing pending in this stage");
+        continue;
+      }
+      if (is_behind(party)) continue;
       // It found its pre-deploy steps applied, and will return for these.
-      if (has_votes_ && compare_ids(visit.last_step, r_.plan.steps.back().id.value) >= 0) continue;
+      if (has_votes_ && has_steps) continue;
       explained_.insert(party);
       const std::string newest = visit.last_step.empty() ? "" : " (its newest migration is " + visit.last_step + ")";
       because(party.value + " had nothing pending" + newest + "; it may be running an older image.");

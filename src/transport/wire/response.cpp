@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/cause.h"
+#include "api/cause_text.h"
 #include "api/service.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
@@ -261,7 +262,8 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
     const auto other = std::ranges::find(record.rounds, id, &round::Round::id);
     if (other == record.rounds.end()) continue;
     for (const PartyName& party : round::counted(record, *other)) divergence->add_other_parties(party.value);
-    divergence->set_first_difference(round::first_difference(r.plan, other->plan));
+    divergence->set_first_difference(
+        api::classification_difference(record, r, *other).value_or(round::first_difference(r.plan, other->plan)));
   }
   *message->mutable_opened_at() = to_proto(r.opened_at);
   if (r.elected_at) *message->mutable_elected_at() = to_proto(*r.elected_at);
