@@ -1,0 +1,57 @@
+"""Runs the examples of README.md, read from the page itself, with the programs that are installed in a system."""
+
+import re
+from pathlib import Path
+
+from tests.e2e.support.processes import free_port
+from tests.package.system import ROOT, PackageTest, System
+
+# The reader watches until the round has succeeded, and then presses Ctrl-C. Job 1 is the daemon; the others are the three clusters.
+WATCH = """\
+clusters=$(jobs -p | tail -n +2)
+env --default-signal=INT {command} >../watched &
+for cluster in $clusters; do wait $cluster; done
+timeout 60 sh -c 'until grep -qi succeeded ../watched; do sleep 0.1; done'
+kill -INT $!
+wait $! || [ $? = 130 ]"""
+
+
+def code_block(page: str, containing: str) -> str:
+    """The only fenced block of the page that contains this text."""
+    blocks = re.findall(r"^```\w*\n(.*?)^```$", Path(ROOT, page).read_text(), re.MULTILINE | re.DOTALL)
+    found = [block for block in blocks if containing in block]
+    assert len(found) == 1, f"{page} has {len(found)} blocks that contain {containing!r}"
+    return found[0]
+
+
+class ReadmeTest(PackageTest):
+    def follow_the_readme(self, system: System, client: str, daemon: str) -> None:
+        """`client` and `daemon` are the directories in the system from which the two programs must be run."""
+        grpc = f"127.0.0.1:{free_port()}"
+        setup = f"""\
+            export PATH={client}:{daemon}:$PATH SYZYGY_HTTP=127.0.0.1:{free_port()} SYZYGY_GRPC={grpc} SYZYGY_DAEMON={grpc}
+            cd "$(mktemp -d)" && mkdir empty && cd empty
+        """
+
+        def run(script: str) -> str:
+            return self.must(system, "bash", "-ec", setup + script)
+
+        self.assertEqual(run("command -v syzygy syzygyd").split(), [f"{client}/syzygy", f"{daemon}/syzygyd"])
+
+        output = run(code_block("README.md", "syzygy init"))
+        self.assertIn("created migrations/0001_create_users.sql", output)
+        self.assertIn("syzygy: 1 applied", output)
+
+        pipelines = code_block("README.md", "--quorum 3")
+        pipelines = re.sub(r"^(.* --watch) .*", lambda line: WATCH.format(command=line[1]), pipelines, flags=re.MULTILINE)
+        output = run(pipelines + "kill %1; wait %1")
+        self.assertEqual(output.count("applied 0001_users"), 1, output)
+        self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
+        self.assertEqual(output.count("up    0001 "), 1, output)
+
+        unsafe = code_block("README.md", "email text;\nALTER TABLE users DROP COLUMN fax")
+        output = run(f"""\
+            mkdir migrations && echo 'CREATE TABLE users (id bigint PRIMARY KEY, fax text NOT NULL);' >migrations/0001_users.sql
+            printf %s '{unsafe}' >migrations/0002_contact.sql
+            syzygy split migrations/0002_contact.sql >/dev/null && cat migrations/*""")
+        self.assertIn(code_block("README.md", "stage pre_deploy") + code_block("README.md", "stage post_deploy"), output)
