@@ -1,226 +1,102 @@
 #include "migration/sql/json.h"
 
 #include <algorithm>
-#include <bit>
+#include <boost/json/basic_parser_impl.hpp>
 #include <charconv>
-#include <cstring>
 #include <limits>
+#include <utility>
 
 namespace syzygy {
-namespace {
 
-constexpr std::size_t kWord = sizeof(std::uint64_t);
-
-// The first quote, backslash or NUL. REQUIRES: a whole word can be read from each character up to there.
-char* end_of_run(char* at) {
-  if constexpr (std::endian::native == std::endian::little) {
-    constexpr std::uint64_t kOnes = ~std::uint64_t{0} / 0xFF;
-    const auto noughts = [](std::uint64_t word) { return (word - kOnes) & ~word & (kOnes << 7); };
-    while (true) {
-      std::uint64_t word = 0;
-      std::memcpy(&word, at, kWord);
-      const std::uint64_t found = noughts(word) | noughts(word ^ (kOnes * '"')) | noughts(word ^ (kOnes * '\\'));
-      if (found != 0) return at + std::countr_zero(found) / 8;
-      at += kWord;
-    }
-  }
-  while (*at != '"' && *at != '\\' && *at != '\0') ++at;
-  return at;
-}
-
-char* write_utf8(std::uint32_t code, char* to) {
-  const auto tail = [&](int shift) { *to++ = static_cast<char>(0x80 | (code >> shift & 0x3F)); };
-  if (code < 0x80) {
-    *to++ = static_cast<char>(code);
-  } else if (code < 0x800) {
-    *to++ = static_cast<char>(0xC0 | code >> 6);
-    tail(0);
-  } else if (code < 0x10000) {
-    *to++ = static_cast<char>(0xE0 | code >> 12);
-    tail(6);
-    tail(0);
-  } else {
-    *to++ = static_cast<char>(0xF0 | code >> 18);
-    tail(12);
-    tail(6);
-    tail(0);
-  }
-  return to;
-}
-
-}  // namespace
-
-// The text ends with a NUL, which stops every loop. Escapes are decoded in place, since the result is shorter. The
-// position is passed between functions instead of being a member, which the compiler would reload after each write.
+// The handler for Boost.JSON's event parser: appends each value to the array, and its key and text to `strings`.
 class JsonReader {
- public:
-  JsonReader(char* text, std::size_t size, std::size_t depth_max, std::vector<JsonValue>& values)
-      : begin_(text), end_(text + size), depth_max_(depth_max), values_(values) {}
+  using Error = boost::system::error_code;
+  using Kind = JsonValue::Kind;
+  using Text = boost::json::string_view;
 
-  bool all() {
-    char* at = begin_;
-    std::size_t depth = 0;
-    std::size_t around = 0;  // the open object or array; its span temporarily points back to its parent
-    std::string_view key;
-    while (true) {
-      at = skip_space(at);
-      const std::size_t index = values_.size();
-      JsonValue& made = values_.emplace_back();
-      made.key_ = key.data();
-      made.key_size_ = static_cast<std::uint16_t>(key.size());
-      if (depth > 0) {
-        JsonValue& outer = values_[around];
-        ++outer.size_;
-        outer.last_ = static_cast<std::uint32_t>(index - around);
-      }
-      bool goes_on = false;  // another value follows in the open container
-      if (*at == '{' || *at == '[') {
-        if (depth++ == depth_max_) {
-          too_deep_ = true;
-          return false;
-        }
-        made.kind_ = *at == '{' ? JsonValue::Kind::kObject : JsonValue::Kind::kArray;
-        made.span_ = static_cast<std::uint32_t>(index - around);
-        around = index;
-        at = skip_space(at + 1);
-        goes_on = *at != closing(made);
-      } else if (at = scalar(at, made); at == nullptr) {
-        return false;
-      }
-      while (!goes_on) {
-        at = skip_space(at);
-        if (depth == 0) return at == end_;
-        JsonValue& outer = values_[around];
-        goes_on = *at == ',';
-        if (!goes_on) {
-          if (*at != closing(outer)) return false;
-          const std::size_t closed = around;
-          around -= outer.span_;
-          outer.span_ = static_cast<std::uint32_t>(values_.size() - closed);
-          --depth;
-        }
-        ++at;
-      }
-      key = {};
-      if (values_[around].is_object()) at = member_name(at, key);
-      if (at == nullptr) return false;
-    }
+ public:
+  static constexpr std::size_t max_object_size = std::numeric_limits<std::uint32_t>::max();
+  static constexpr std::size_t max_array_size = std::numeric_limits<std::uint32_t>::max();
+  static constexpr std::size_t max_string_size = std::numeric_limits<std::uint32_t>::max();
+  static constexpr std::size_t max_key_size = std::numeric_limits<std::uint16_t>::max();
+
+  // REQUIRES: `strings` has as many bytes as the document.
+  JsonReader(char* strings, std::vector<JsonValue>& values) : begun_(strings), end_(strings), values_(values) {}
+
+  bool on_object_begin(Error&) { return open(Kind::kObject); }
+  bool on_array_begin(Error&) { return open(Kind::kArray); }
+  bool on_object_end(std::size_t size, Error&) { return close(size); }
+  bool on_array_end(std::size_t size, Error&) { return close(size); }
+
+  bool on_key_part(Text part, std::size_t, Error&) { return append(part); }
+  bool on_string_part(Text part, std::size_t, Error&) { return append(part); }
+  bool on_number_part(Text part, Error&) { return append(part); }
+  bool on_key(Text last, std::size_t, Error&) {
+    key_ = finish(last);
+    return true;
   }
-  [[nodiscard]] bool is_too_deep() const { return too_deep_; }
+  bool on_string(Text last, std::size_t, Error&) { return add(Kind::kString, finish(last)); }
+  bool on_int64(std::int64_t, Text last, Error&) { return add(Kind::kNumber, finish(last)); }
+  bool on_uint64(std::uint64_t, Text last, Error&) { return add(Kind::kNumber, finish(last)); }
+  bool on_double(double, Text last, Error&) { return add(Kind::kNumber, finish(last)); }
+  bool on_bool(bool value, Error&) { return add(Kind::kBool, value ? "true" : "false"); }
+  bool on_null(Error&) { return add(Kind::kNull, "null"); }
+
+  static bool on_document_begin(Error&) { return true; }
+  static bool on_document_end(Error&) { return true; }
+  static bool on_comment_part(Text, Error&) { return true; }
+  static bool on_comment(Text, Error&) { return true; }
 
  private:
-  static char closing(const JsonValue& open) { return open.is_object() ? '}' : ']'; }
-
-  static char* skip_space(char* at) {
-    while (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t') ++at;
-    return at;
+  bool append(Text part) {
+    end_ = std::copy(part.begin(), part.end(), end_);
+    return true;
   }
 
-  // These return the position after what they read, or nullptr on a syntax error.
-  char* member_name(char* at, std::string_view& name) const {
-    at = skip_space(at);
-    at = *at == '"' ? string(at, name) : nullptr;
-    if (at == nullptr) return nullptr;
-    at = skip_space(at);
-    return *at == ':' && name.size() <= std::numeric_limits<std::uint16_t>::max() ? at + 1 : nullptr;
+  std::string_view finish(Text last) {
+    append(last);
+    return {std::exchange(begun_, end_), end_};
   }
 
-  char* scalar(char* at, JsonValue& made) const {
-    std::string_view text;
-    switch (*at) {
-      case '"':
-        at = string(at, text);
-        set(made, JsonValue::Kind::kString, text);
-        return at;
-      case 't':
-        return word(at, "true", JsonValue::Kind::kBool, made);
-      case 'f':
-        return word(at, "false", JsonValue::Kind::kBool, made);
-      case 'n':
-        return word(at, "null", JsonValue::Kind::kNull, made);
-      default:
-        return number(at, made);
-    }
+  bool add(Kind kind, std::string_view text) {
+    if (!values_.empty()) values_[parent_].last_ = offset_from_parent();
+    JsonValue& value = values_.emplace_back();
+    value.kind_ = kind;
+    value.key_ = key_.data();
+    value.key_size_ = static_cast<std::uint16_t>(key_.size());
+    value.text_ = text.data();
+    value.size_ = static_cast<std::uint32_t>(text.size());
+    key_ = {};
+    return true;
   }
 
-  static void set(JsonValue& made, JsonValue::Kind kind, std::string_view text) {
-    made.kind_ = kind;
-    made.text_ = text.data();
-    made.size_ = static_cast<std::uint32_t>(text.size());
+  // Until a container is closed, its span holds its offset from its parent.
+  bool open(Kind kind) {
+    const std::uint32_t offset = offset_from_parent();
+    add(kind, {});
+    values_.back().span_ = offset;
+    parent_ += offset;
+    return true;
   }
 
-  char* word(char* at, std::string_view expected, JsonValue::Kind kind, JsonValue& made) const {
-    const std::string_view rest(at, static_cast<std::size_t>(end_ - at));
-    if (!rest.starts_with(expected)) return nullptr;
-    set(made, kind, rest.substr(0, expected.size()));
-    return at + expected.size();
+  bool close(std::size_t size) {
+    JsonValue& container = values_[parent_];
+    container.size_ = static_cast<std::uint32_t>(size);
+    const std::uint32_t span = offset_from_parent();
+    parent_ -= std::exchange(container.span_, span);
+    return true;
   }
 
-  static char* number(char* at, JsonValue& made) {
-    const char* const begin = at;
-    if (*at == '-') ++at;
-    const char first = *at;
-    while ((*at >= '0' && *at <= '9') || *at == '.' || *at == 'e' || *at == 'E' || *at == '+' || *at == '-') ++at;
-    set(made, JsonValue::Kind::kNumber, {begin, static_cast<std::size_t>(at - begin)});
-    return first >= '0' && first <= '9' ? at : nullptr;
+  // Of the next value.
+  [[nodiscard]] std::uint32_t offset_from_parent() const {
+    return static_cast<std::uint32_t>(values_.size() - parent_);
   }
 
-  // REQUIRES: `at` points to the opening quote.
-  char* string(char* at, std::string_view& text) const {
-    char* const begin = ++at;
-    at = end_of_run(at);
-    char* to = at;
-    while (*at != '"') {
-      if (*at == '\\') {
-        at = escape(at, to);
-        if (at == nullptr) return nullptr;
-      } else if (at == end_) {
-        return nullptr;
-      } else {
-        *to++ = *at++;
-      }
-    }
-    text = {begin, static_cast<std::size_t>(to - begin)};
-    return at + 1;
-  }
-
-  // Writes the decoded character.
-  char* escape(char* at, char*& to) const {
-    ++at;
-    const char kind = *at++;
-    constexpr std::string_view kLetters = "\"\\/bfnrt";
-    constexpr std::string_view kMeant = "\"\\/\b\f\n\r\t";
-    if (const auto found = kLetters.find(kind); found != std::string_view::npos) {
-      *to++ = kMeant[found];
-      return at;
-    }
-    auto code = kind == 'u' ? unit(at) : std::nullopt;
-    if (!code) return nullptr;
-    if (*code >= 0xD800 && *code < 0xE000) {  // a surrogate
-      if (*code >= 0xDC00 || at[0] != '\\' || at[1] != 'u') return nullptr;
-      at += 2;
-      const auto second = unit(at);
-      if (!second || *second < 0xDC00 || *second >= 0xE000) return nullptr;
-      code = 0x10000 + ((*code - 0xD800) << 10) + (*second - 0xDC00);
-    }
-    to = write_utf8(*code, to);
-    return at;
-  }
-
-  std::optional<std::uint32_t> unit(char*& at) const {
-    std::uint32_t code = 0;
-    const char* const behind = at + std::min<std::ptrdiff_t>(4, end_ - at);
-    const auto [stopped, error] = std::from_chars(at, behind, code, 16);
-    if (error != std::errc() || stopped != at + 4) return std::nullopt;
-    at += 4;
-    return code;
-  }
-
-  char* begin_;
+  char* begun_;  // the key, string or number that is being read
   char* end_;
-  std::size_t depth_max_;
   std::vector<JsonValue>& values_;
-  bool too_deep_ = false;
+  std::size_t parent_ = 0;  // the innermost open container
+  std::string_view key_;    // of the next value
 };
 
 std::optional<std::int64_t> JsonValue::number() const {
@@ -242,17 +118,23 @@ void JsonTree::Leave::operator()(Room* room) const {
 }
 
 std::expected<JsonTree, JsonTree::Refusal> JsonTree::read(std::string_view text, std::size_t depth_max) {
-  if (text.size() > std::numeric_limits<std::uint32_t>::max()) return std::unexpected(Refusal::kNoJson);
+  if (text.empty() || text.size() > std::numeric_limits<std::uint32_t>::max()) return std::unexpected(Refusal::kNoJson);
   constexpr std::size_t kBytesOfValue = 12;  // typical for the output of PostgreSQL's parser
   JsonTree tree;
   tree.room_.reset((kept() ? std::move(kept()) : std::make_unique<Room>()).release());
-  auto& [copy, values] = *tree.room_;
-  copy.assign(text.begin(), text.end());
-  copy.resize(text.size() + kWord, '\0');
+  auto& [strings, values] = *tree.room_;
+  strings.resize(text.size());  // decoding never makes them longer
   values.clear();
   values.reserve(text.size() / kBytesOfValue + 1);
-  JsonReader reader(copy.data(), text.size(), depth_max, values);
-  if (!reader.all()) return std::unexpected(reader.is_too_deep() ? Refusal::kTooDeep : Refusal::kNoJson);
+
+  boost::json::parse_options options;
+  options.max_depth = depth_max;
+  options.allow_invalid_utf8 = true;  // PostgreSQL's parser passes such bytes through
+  boost::json::basic_parser<JsonReader> parser(options, strings.data(), values);
+  boost::system::error_code error;
+  const std::size_t parsed = parser.write_some(false, text.data(), text.size(), error);
+  if (error == boost::json::error::too_deep) return std::unexpected(Refusal::kTooDeep);
+  if (error || parsed != text.size()) return std::unexpected(Refusal::kNoJson);
   tree.root_ = values.data();
   return tree;
 }
