@@ -96,7 +96,7 @@ class DocsTest(unittest.TestCase):
         used: Set[str] = set()
         for path, text in pages().items():
             if path != REFERENCE:  # generated, so it names every command
-                used |= set(re.findall(r"(?:^|[`\n]|&& )syzygy ([a-z-]+)", text))
+                used |= set(re.findall(r"(?:^|[`\n]|&& )syzygy ([a-z][a-z-]*)", text))
         self.assertIn("migrate", used)
         self.assertEqual(used - known - {"abort"}, set())
         self.assertEqual(known - used, set(), "a command that no page shows")
