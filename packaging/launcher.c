@@ -1,14 +1,14 @@
-// launcher.c - bin/syzygy and bin/syzygyd of the tarball and the wheel: starts the program with the C library that was
-// packed with it.
+// launcher.c - bin/syzygy and bin/syzygyd of every package: starts the program with the C library that was packed with
+// it.
 //
 // An ELF program names its loader by an absolute path, and the loader brings the machine's C library, which may be
 // older than ours, musl, or not there at all. This file is linked with nothing, so it runs on any kernel; it finds
-// ../libexec/syzygy beside itself (also behind a symbolic link) and becomes the loader there, which is told what to
+// ../libexec/FOLDER beside itself (also behind a symbolic link) and becomes the loader there, which is told what to
 // load from where. It costs 0.1 ms.
 //
 // OpenSSL looks for the authorities where Debian keeps them. Where that folder is not there, SSL_CERT_FILE says where
-// this machine does. Built with -DPROGRAM='"syzygy"', and -DKERNEL_MAJOR, -DKERNEL_MINOR: the oldest kernel that the
-// packed C library runs on.
+// this machine does. Built with the strings PROGRAM and FOLDER, and with KERNEL, KERNEL_MAJOR and KERNEL_MINOR: the
+// oldest kernel that the packed C library runs on.
 
 typedef unsigned long size;
 
@@ -117,7 +117,7 @@ __attribute__((noreturn, used)) void begin(long* stack) {
     at = (long)length(here);
   }
   while (at > 0 && here[at - 1] != '/') --at;  // "/usr/local/bin/", or nothing: the current directory
-  join(here, (size)at, "../libexec/syzygy");
+  join(here, (size)at, "../libexec/" FOLDER);
   const size end = length(here);
   join(libraries, 0, here);
   join(loader, 0, here);

@@ -7,6 +7,7 @@
     SHA256SUMS
     image/both, image/client            only where `image` is asked for: the folders that the Dockerfile copies
 
+Every package holds the same bundle: a program, its libraries and a launcher (launcher.c).
 The same commit on the same system gives the same bytes. $DEBFULLNAME and $DEBEMAIL name who packs, as for Debian's own tools.
 """
 
@@ -23,16 +24,14 @@ import tarfile
 import tempfile
 import time
 import zipfile
-from typing import Dict, List, Set
+from typing import Dict, List
 
-from licences import maintainer, owners, shared_libraries, write_licences
+from licences import maintainer, shared_libraries, write_licences
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 HERE = os.path.join(ROOT, "packaging")
 PROGRAMS = {"syzygy": "client", "syzygyd": "daemon"}
 SUMMARY = "zero-downtime schema migrations across clusters"
-# What Debian 12, 13 and Ubuntu 24.04 all have under the same name. The .deb packages carry the other libraries themselves.
-SHARED = re.compile(r"ld-linux-.*|lib(c|m|stdc\+\+|gcc_s|z|ssl|crypto|pq|sqlite3)\.so\.[0-9]+")
 
 
 def run(*command: str, **options: object) -> str:
@@ -72,18 +71,18 @@ def install(build: str, program: str, root: str) -> None:
     run(*command, env={**os.environ, "DESTDIR": os.path.abspath(root)})
 
 
-def launcher(program: str, loader: str, *path: str) -> None:
+def launcher(program: str, folder: str, loader: str, *path: str) -> None:
     abi = re.search(r"ABI: (\d+)\.(\d+)", run("readelf", "-n", loader))
     major, minor = abi.groups() if abi else ("3", "2")
     os.makedirs(os.path.dirname(os.path.join(*path)), exist_ok=True)
     run("cc", "-static", "-nostdlib", "-nostartfiles", "-ffreestanding", "-fno-stack-protector", "-fno-pie", "-no-pie", "-Os", "-s",
-        "-Wl,--build-id=none", f'-DPROGRAM="{program}"', f"-DKERNEL_MAJOR={major}", f"-DKERNEL_MINOR={minor}", f'-DKERNEL="{major}.{minor}"',
-        "-o", os.path.join(*path), os.path.join(HERE, "launcher.c"))  # fmt: skip
+        "-Wl,--build-id=none", f'-DPROGRAM="{program}"', f'-DFOLDER="{folder}"', f"-DKERNEL_MAJOR={major}", f"-DKERNEL_MINOR={minor}",
+        f'-DKERNEL="{major}.{minor}"', "-o", os.path.join(*path), os.path.join(HERE, "launcher.c"))  # fmt: skip
 
 
-def bundle(build: str, programs: List[str], root: str) -> None:
-    """bin/PROGRAM, which runs anywhere, and libexec/syzygy, which it needs beside it (launcher.c)."""
-    inside = os.path.join(root, "libexec", "syzygy")
+def bundle(build: str, programs: List[str], root: str, folder: str = "syzygy") -> None:
+    """Writes the launchers to root/bin, the programs and their libraries to root/libexec/FOLDER, and their documents to root/share."""
+    inside = os.path.join(root, "libexec", folder)
     loaded: Dict[str, str] = {}
     for program in programs:
         with tempfile.TemporaryDirectory() as staged:
@@ -95,11 +94,11 @@ def bundle(build: str, programs: List[str], root: str) -> None:
         loaded.update(mine)
         (loader,) = (path for name, path in mine.items() if name.startswith("ld-linux"))
         copy(loader, inside, "start", program, mode=0o755)
-        launcher(program, loader, root, "bin", program)
+        launcher(program, folder, loader, root, "bin", program)
     for name, path in loaded.items():
         copy(path, inside, name, mode=0o755 if name.startswith("ld-linux") else 0o644)
-    write_licences(build, programs, loaded.values(), os.path.join(root, "share", "doc", "syzygy", "licences"))
-    copy(os.path.join(ROOT, "LICENSE"), root, "share", "doc", "syzygy", "LICENSE")
+    write_licences(build, programs, loaded.values(), os.path.join(root, "share", "doc", folder, "licences"))
+    copy(os.path.join(ROOT, "LICENSE"), root, "share", "doc", folder, "LICENSE")
 
 
 def tarball(build: str, dist: str) -> None:
@@ -120,7 +119,6 @@ def tarball(build: str, dist: str) -> None:
 def image(build: str, dist: str) -> None:
     for name, programs in (("both", list(PROGRAMS)), ("client", ["syzygy"])):
         root = os.path.join(dist, "image", name)
-        shutil.rmtree(root, ignore_errors=True)
         bundle(build, programs, root)
         for folder, _, files in os.walk(root):
             for path in [folder, *(os.path.join(folder, file) for file in files)]:
@@ -135,7 +133,6 @@ Version: {version}
 Architecture: {architecture}
 Maintainer: {maintainer}
 Installed-Size: {size}
-Depends: {depends}
 {relations}Section: database
 Priority: optional
 Description: {summary}
@@ -145,7 +142,7 @@ COPYRIGHT = """\
 Syzygy is distributed under the Apache License, version 2.0, which is in
 /usr/share/common-licenses/Apache-2.0 on Debian systems.
 
-Copyright: the authors of Syzygy
+Copyright {year} the authors of Syzygy
 
 The folder "licences" beside this file has the notices and versions of the
 libraries that are linked into the program or installed with it.
@@ -159,7 +156,7 @@ DESCRIPTIONS = {
  splits them into pre-deploy (expand) and post-deploy (contract) stages.
  .
  The daemon is in the package syzygyd."""),
-    "syzygyd": ("daemon for " + SUMMARY, "Recommends: ca-certificates\nSuggests: syzygy\n", """\
+    "syzygyd": ("daemon for " + SUMMARY, "Depends: passwd\nRecommends: ca-certificates\nSuggests: syzygy\n", """\
  The Syzygy daemon waits for a quorum of clusters, elects one to apply the
  migrations, elects another if that one is lost, and reports the outcome to
  all of them.
@@ -177,31 +174,26 @@ def deb(build: str, dist: str) -> None:
 
 
 def one_deb(build: str, program: str, root: str, dist: str) -> None:
-    install(build, program, root)
     usr = os.path.join(root, "usr")
-    binary = os.path.join(usr, "bin", program)
-    loaded = needed(binary)
-    private = {name: path for name, path in loaded.items() if not SHARED.fullmatch(name)}
-    for name, path in private.items():
-        copy(path, usr, "lib", program, name)
+    bundle(build, [program], usr, folder=program)  # a folder for each package, so that either is installed or upgraded alone
+    copy(os.path.join(HERE, "deb", "lintian-overrides"), usr, "share", "lintian", "overrides", program)
     shutil.move(os.path.join(usr, "share", "zsh", "site-functions"), os.path.join(usr, "share", "zsh", "vendor-completions"))
     for path in files_below(os.path.join(usr, "share", "man")):
         pack(os.path.join(usr, "share", "man", path))
     documents = os.path.join(usr, "share", "doc", program)
-    write(COPYRIGHT, documents, "copyright")
-    write_licences(build, [program], private.values(), os.path.join(documents, "licences"))
+    write(COPYRIGHT.format(year=time.gmtime(MADE).tm_year), documents, "copyright")
+    os.remove(os.path.join(documents, "LICENSE"))  # Debian has its text in common-licenses
     made = time.strftime("%a, %d %b %Y %H:%M:%S +0000", time.gmtime(MADE))
     write(f"{program} ({VERSION}) stable; urgency=medium\n\n  * Version {VERSION}; CHANGELOG.md says what is new.\n\n -- {maintainer()}  {made}\n",
           documents, "changelog")  # fmt: skip
     pack(os.path.join(documents, "changelog"))
     if program == "syzygyd":
-        unit = os.path.join(usr, "lib", "systemd", "system", "syzygyd.service")
-        text = read(unit)
+        text = read("deploy", "systemd", "syzygyd.service")
         # The package has a user, who may read certificates, and a file, in which a store can be named.
         for before, after in (("DynamicUser=yes\n", "User=syzygy\nGroup=syzygy\n"), ("/syzygyd --store sqlite:%S/syzygy\n", "/syzygyd\n")):
             assert before in text, f"{before!r} is not in the unit any more"
             text = text.replace(before, after)
-        write(text, unit)
+        write(text, usr, "lib", "systemd", "system", "syzygyd.service")
         copy(os.path.join(ROOT, "deploy", "systemd", "syzygyd.toml"), root, "etc", "syzygy", "syzygyd.toml")
         write("/etc/syzygy/syzygyd.toml\n", root, "DEBIAN", "conffiles")
         for script in ("postinst", "prerm", "postrm"):
@@ -210,7 +202,7 @@ def one_deb(build: str, program: str, root: str, dist: str) -> None:
     architecture = run("dpkg", "--print-architecture").strip()
     size = sum(os.path.getsize(os.path.join(root, path)) for path in files_below(root)) // 1024
     control = CONTROL.format(package=program, version=VERSION, architecture=architecture, maintainer=maintainer(), size=size,
-                             depends=dependencies(binary, owners(loaded[name] for name in loaded.keys() - private)), relations=relations, summary=summary, description=description)  # fmt: skip
+                             relations=relations, summary=summary, description=description)  # fmt: skip
     sums = [
         (path, hashlib.md5(open(os.path.join(root, path), "rb").read()).hexdigest())
         for path in files_below(root)
@@ -222,26 +214,6 @@ def one_deb(build: str, program: str, root: str, dist: str) -> None:
         os.chmod(folder, 0o755)
     run("dpkg-deb", "--root-owner-group", "-Zxz", "--build", root, os.path.join(dist, f"{program}_{VERSION}_{architecture}.deb"),
         env={**os.environ, "SOURCE_DATE_EPOCH": str(MADE)})  # fmt: skip
-
-
-def needed(binary: str) -> Dict[str, str]:
-    """What the program itself asks for, and what of that is not everywhere asks for in its turn."""
-    all_of_them, found, todo = shared_libraries(binary), {}, [binary]
-    while todo:
-        for name in re.findall(r"\(NEEDED\).*\[(.*)\]", run("readelf", "-d", todo.pop())):
-            if name not in found:
-                found[name] = all_of_them[name]
-                if not SHARED.fullmatch(name):
-                    todo.append(found[name])
-    return found
-
-
-def dependencies(binary: str, packages: Set[str]) -> str:
-    """On these packages, in the oldest version that has every symbol that the program wants."""
-    with tempfile.TemporaryDirectory() as work:
-        write("Source: syzygy\n\nPackage: syzygy\nArchitecture: any\n", work, "debian", "control")
-        found = run("dpkg-shlibdeps", "-O", "--ignore-missing-info", f"-e{binary}", cwd=work, stderr=subprocess.DEVNULL)
-    return ", ".join(each for each in found.strip().split("=", 1)[1].split(", ") if each.split()[0] in packages)
 
 
 def pack(path: str) -> None:
@@ -298,6 +270,7 @@ def main() -> int:
     build, dist = os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2])
     os.umask(0o022)
     os.makedirs(dist, exist_ok=True)
+    shutil.rmtree(os.path.join(dist, "image"), ignore_errors=True)
     for name in os.listdir(dist):  # of another version, or of a run before
         if re.fullmatch(r"syzygy.*\.(tar\.gz|deb|whl)|SHA256SUMS", name):
             os.remove(os.path.join(dist, name))

@@ -2,17 +2,21 @@
 
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 import venv
-from typing import List
+from pathlib import Path
+from typing import List, Set
 
+from tests.e2e.support.postgres import Postgres
 from tests.package.system import DIST, ROOT, PackageTest, System, built
 
 MAIN_JOB = os.path.join(ROOT, "tests", "package", "main_job.sh")
+SERVICE = os.path.join(ROOT, "tests", "package", "service.sh")
 DONE = "three parties, one applied migration\n"
 
 
@@ -75,26 +79,33 @@ class TarballTest(MainJobTest):
 
 
 class DebTest(MainJobTest):
-    def install_and_try(self, release: str) -> None:
+    def install(self, release: str, *others: str) -> System:
         system = self.system(release)
         packages = [system.put(built(pattern)) for pattern in ("syzygy_*.deb", "syzygyd_*.deb")]
-        self.must(system, "apt-get", "update", "-qq")
-        self.must(system, "apt-get", "install", "-y", "-qq", "--no-install-recommends", *packages)
-        self.does_the_main_job(system)
+        if others:
+            self.must(system, "apt-get", "update", "-qq")
+        self.must(system, "apt-get", "install", "-y", "-qq", "--no-install-recommends", *packages, *others)
+        with open(system.root + "/etc/syzygy/syzygyd.toml", "a") as file:
+            file.write('http = "127.0.0.1:0"\ngrpc = "127.0.0.1:0"\nport-file = "/var/lib/syzygy/ports"\n')
+        return system
+
+    def install_and_try(self, release: str) -> None:
+        system = self.install(release)
         self.assertIn(":/var/lib/syzygy:", self.must(system, "getent", "passwd", "syzygy"))
         self.assertIn("/etc/syzygy/syzygyd.toml", self.must(system, "dpkg-query", "--show", "--showformat=${Conffiles}", "syzygyd"))
+        self.does_the_main_job(system)
         self.starts_reloads_stops_and_is_upgraded(system)
-        self.must(system, "apt-get", "purge", "-y", "-qq", "syzygy", "syzygyd")
+        self.must(system, "apt-get", "purge", "-y", "-qq", "syzygy")
+        self.must(system, "syzygyd", "--version")
+        self.must(system, "apt-get", "purge", "-y", "-qq", "syzygyd")
         left = self.must(system, "find", "/etc", "/usr", "/var/lib", "-name", "*syzygy*", "-not", "-path", "/var/lib/dpkg/*")
         self.assertEqual(left, "")
 
     def starts_reloads_stops_and_is_upgraded(self, system: System) -> None:
-        with open(system.root + "/etc/syzygy/syzygyd.toml", "a") as file:
-            file.write('http = "127.0.0.1:0"\ngrpc = "127.0.0.1:0"\nport-file = "/var/lib/syzygy/ports"\n')
-        service = system.put(os.path.join(os.path.dirname(MAIN_JOB), "service.sh"))
+        service = system.put(SERVICE)
         self.assertIn(DONE, self.must(system, "/bin/sh", service, "first"))
         newer = """dpkg-deb --raw-extract /tmp/syzygyd_*.deb /tmp/newer && sed -i 's/^Version: .*/&+1/' /tmp/newer/DEBIAN/control &&
-          dpkg-deb --build /tmp/newer /tmp/newer.deb && dpkg --install /tmp/newer.deb && dpkg-query --show syzygyd"""
+          dpkg-deb -Znone --build /tmp/newer /tmp/newer.deb && dpkg --install /tmp/newer.deb && dpkg-query --show syzygyd"""
         self.assertRegex(self.must(system, "/bin/sh", "-c", newer), r"syzygyd\t\S+\+1\n$")
         said = self.must(system, "/bin/sh", service, "second")  # with the file as it was changed, and the state
         self.assertRegex(said, "before: first .*SUCCEEDED")
@@ -104,6 +115,42 @@ class DebTest(MainJobTest):
 
     def test_debian_13(self) -> None:
         self.install_and_try("trixie")
+
+    def test_the_bundled_c_library_loads_the_nss_modules_of_an_older_host(self) -> None:
+        system = self.install("bookworm", "libnss-myhostname")  # which resolves every name below "localhost"
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        database = postgres.url.replace("127.0.0.1", "database.localhost")
+        for sources, code in (("files", 66), ("files myhostname", 0)):
+            Path(system.root, "etc/nsswitch.conf").write_text(f"hosts: {sources}\n")
+            done = system.run("syzygy", "history", "--database", database, "--connect-timeout", "1s")
+            self.assertEqual(done.returncode, code, done.stdout)
+
+    def system_calls(self, system: System, *names: str) -> Set[str]:
+        """Expands systemd's groups of system calls, such as @system-service."""
+        calls = {name for name in names if not name.startswith("@")}
+        if groups := set(names) - calls:
+            listing = self.must(system, "systemd-analyze", "syscall-filter", *groups)
+            calls |= self.system_calls(system, *re.findall(r"^ +([@\w-]+)$", listing, re.MULTILINE))
+        return calls
+
+    def test_the_daemon_stays_within_the_restrictions_of_its_unit(self) -> None:
+        # systemd cannot run in these systems, so this compares a trace of the daemon, from the launcher on, with what the unit allows.
+        system = self.install("bookworm", "strace", "systemd")
+        self.assertEqual(self.must(system, "systemd-analyze", "verify", "--man=no", "syzygyd.service"), "")
+        system.put(MAIN_JOB)
+        tracer = "TRACER=strace --daemonize --follow-forks --output /var/lib/syzygy/trace"
+        self.assertIn(DONE, self.must(system, "env", tracer, "/bin/sh", system.put(SERVICE), "traced"))
+        trace = Path(system.root, "var/lib/syzygy/trace").read_text()
+        self.assertIn('execve("/usr/bin/../libexec/syzygyd/start/syzygyd"', trace)
+
+        unit = Path(system.root, "usr/lib/systemd/system/syzygyd.service").read_text()
+        allowed, denied = (names.lstrip("~").split() for names in re.findall(r"^SystemCallFilter=(.*)", unit, re.MULTILINE))
+        permitted = self.system_calls(system, *allowed) - self.system_calls(system, *denied)
+        self.assertEqual(set(re.findall(r"^\d+ +(\w+)\(", trace, re.MULTILINE)) - permitted, set())
+        (families,) = re.findall(r"^RestrictAddressFamilies=(.*)", unit, re.MULTILINE)
+        self.assertEqual(set(re.findall(r" socket\((\w+)", trace)) - set(families.split()), set())
+        self.assertEqual(re.findall(r".*(?:PROT_WRITE\|PROT_EXEC|mprotect\(.*PROT_EXEC).*", trace), [])  # MemoryDenyWriteExecute
 
     def test_lintian_finds_nothing(self) -> None:
         packages: List[str] = [built("syzygy_*.deb"), built("syzygyd_*.deb")]
