@@ -2,6 +2,8 @@
 # built with where it came from, and publishes it. `gh attestation verify FILE --repo OWNER/NAME` tells a user that a file is from here, and
 # with `oci://ghcr.io/OWNER/NAME:1.2.3` for FILE that an image is.
 #
+# The programs are compiled once for each architecture, on Debian 13. The tarball, the wheel, the Debian packages and the images all hold that build.
+#
 # Nothing is published before everything is built, and the release is a draft until all the rest is out. When a job fails, "Re-run failed jobs"
 # goes on from there.
 #
@@ -28,7 +30,7 @@ jobs:
         machine: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.machine }}
     container:
-      image: debian:12
+      image: debian:13
       # The tests enter systems of their own, kill servers that somebody must then bury, and run many PostgreSQLs, which share memory.
       options: --privileged --init --shm-size 1g
     timeout-minutes: 120
@@ -53,10 +55,18 @@ jobs:
         run: ./dev check kubernetes
       - name: Build the packages, and try each in an empty system
         run: ./dev check package
+      - name: Archive the contents of the images, because an artifact loses file modes
+        run: tar -cf programs.tar -C dist image && rm -r dist/image
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.machine }}
           path: dist/
+          if-no-files-found: error
+          overwrite: true
+      - uses: actions/upload-artifact@v4
+        with:
+          name: programs-${{ matrix.machine }}
+          path: programs.tar
           if-no-files-found: error
           overwrite: true
 
@@ -74,12 +84,15 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      - name: Run the slow checks, including those that CI skips when their files are unchanged
+      - name: Run the tests on Debian 12
         run: |
           git config --global --add safe.directory "$PWD"
-          ./dev check
+          ./dev test
+      - name: Run the slow checks, including those that CI skips when their files are unchanged
+        run: ./dev check
 
   images:
+    needs: packages
     strategy:
       fail-fast: false
       matrix:
@@ -87,14 +100,19 @@ jobs:
           - {machine: ubuntu-24.04, architecture: amd64}
           - {machine: ubuntu-24.04-arm, architecture: arm64}
     runs-on: ${{ matrix.machine }}
-    timeout-minutes: 120
+    timeout-minutes: 30
     env:
       ARCHITECTURE: ${{ matrix.architecture }}
     steps:
       - uses: actions/checkout@v4
-      - name: Build the image, and that of the client alone
+      - uses: actions/download-artifact@v4
+        with:
+          name: programs-${{ matrix.machine }}
+          path: ${{ runner.temp }}
+      - name: Build both images from the programs of the packages
         run: |
-          arguments=(--build-arg SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" --build-arg SYZYGY_COMMIT="$(git rev-parse --short=12 HEAD)")
+          tar -xf "$RUNNER_TEMP/programs.tar" -C "$RUNNER_TEMP"
+          arguments=(--build-arg SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" --build-context programs="$RUNNER_TEMP/image")
           docker build "${arguments[@]}" --tag "both:$ARCHITECTURE" .
           docker build "${arguments[@]}" --tag "client:$ARCHITECTURE" --target client .
           docker run --rm "both:$ARCHITECTURE" syzygyd --version
