@@ -25,7 +25,7 @@ require_privileges() {
   local detail
   detail=$(as_root unshare --mount --pid --fork --mount-proc true 2>&1) || fail \
     "error: cannot enter a chroot, which Debian 12 needs to build the packages from Debian 13's libraries" \
-    "detail: ${detail##*: line *: }" \
+    "detail: ${detail#*: line *: }" \
     "hint: run the command as root or with sudo installed. In a container, add --privileged, or use Debian 13, which needs no chroot."
 }
 
