@@ -9,7 +9,7 @@ from typing import Any, Dict, List, Optional, Tuple
 
 from .support.daemon import Daemon
 from .support.postgres import Postgres
-from .support.processes import BOUND, Process, ScratchDirectory
+from .support.processes import BOUND, SLOWNESS, Process, ScratchDirectory
 from .support.redis import Redis
 from .support.site import Ended, Site, syzygy
 
@@ -48,7 +48,7 @@ class StoreCommand(unittest.TestCase):
         ]
 
     def daemon(self, url: str) -> Daemon:
-        daemon = Daemon("--lease", "5s", store=url)
+        daemon = Daemon("--lease", f"{5 * SLOWNESS}s", store=url)
         self.addCleanup(daemon.close)
         return daemon
 
