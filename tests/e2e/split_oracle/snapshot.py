@@ -37,7 +37,9 @@ SELECT aspect, name || '.' || attname, value
     ('default', (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum)),
     ('generation', nullif(concat(attidentity, attgenerated), '')),
     ('sequence', CASE WHEN atthasdef OR attidentity <> '' THEN pg_get_serial_sequence(name, attname) END),
-    ('column settings', concat_ws(' ', attstorage, attcompression, nullif(attstattarget, -1), attoptions)),
+    ('column settings', concat_ws(' ', attstorage, attcompression, nullif(attstattarget, -1),
+      -- PostgreSQL 15.20 adds pg_attver, its own value, which changes with each ALTER TABLE. pg_dump omits it too.
+      (SELECT array_agg(option) FROM unnest(attoptions) AS option WHERE NOT starts_with(option, 'pg_attver=')))),
     ('inheritance', CASE WHEN attinhcount > 0 THEN concat(attinhcount, attislocal) END),
     ('privileges', {_acl("attacl")})
   ) AS property (aspect, value) WHERE relkind NOT IN ('i', 'I', 'S') AND value IS NOT NULL
