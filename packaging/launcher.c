@@ -3,8 +3,8 @@
 //
 // An ELF program names its loader by an absolute path, and the loader brings the machine's C library, which may be
 // older than ours, musl, or not there at all. This file is linked with nothing, so it runs on any kernel; it finds
-// ../libexec/FOLDER beside itself (also behind a symbolic link) and becomes the loader there, which is told what to
-// load from where. It costs 0.1 ms.
+// ../libexec/FOLDER relative to its own resolved path, and executes the loader there with the program and its library
+// directory as arguments. It costs 0.1 ms.
 //
 // OpenSSL looks for the authorities where Debian keeps them. Where that folder is not there, SSL_CERT_FILE says where
 // this machine does. Built with the strings PROGRAM and FOLDER, and with KERNEL, KERNEL_MAJOR and KERNEL_MINOR: the
