@@ -25,4 +25,5 @@ foreach(folder IN ITEMS
     add_subdirectory(${folder})
   endif()
 endforeach()
+include(cmake/unoptimized.cmake)
 include(cmake/install.cmake)

@@ -1,0 +1,67 @@
+# Shortens the builds that are made for testing. The folders in SYZYGY_UNOPTIMIZED are compiled at -O0 with precompiled system headers, which takes
+# less than half the time of -O1. Most tests wait for PostgreSQL or Python and run no slower. Clang only; included after all targets are defined.
+set(SYZYGY_UNOPTIMIZED "" CACHE STRING "Top-level folders to compile at -O0 with precompiled headers; set by the presets")
+if(NOT SYZYGY_UNOPTIMIZED)
+  return()
+endif()
+
+# The random tests and the simulations spend their time in these targets, so a build with tests optimises them.
+set(cpu_bound "^syzygy_(base|round|engine|migration|fleet)|^(sim|walk_test|oracle_test|codec_test)$|planted_test$")
+# Clang rejects a precompiled header that was built with another optimisation, relocation or threading option.
+set(unoptimized -O0 -fPIC -pthread)
+
+# precompile(NAME HEADERS header... LINK library...): defines precompiled_NAME, which is built when a target reuses its header.
+function(precompile name)
+  cmake_parse_arguments(ARG "" "" "HEADERS;LINK" ${ARGN})
+  set(target precompiled_${name})
+  set(source ${CMAKE_BINARY_DIR}/${target})
+  list(TRANSFORM ARG_HEADERS REPLACE "(.+)" "#include <\\1>\n")
+  string(JOIN "" includes ${ARG_HEADERS})
+  file(CONFIGURE OUTPUT ${source}.h CONTENT "${includes}")
+  file(CONFIGURE OUTPUT ${source}.cpp CONTENT "")
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${source}.cpp)
+  target_link_libraries(${target} PRIVATE ${ARG_LINK})
+  target_compile_options(${target} PRIVATE ${unoptimized} "SHELL:-Xclang -fno-pch-timestamp")
+  target_precompile_headers(${target} PRIVATE ${source}.h)
+
+  # The precompiled header contains this tree's path, so it is not cached, and ccache identifies it by a checksum of the headers instead.
+  # The checksum also rebuilds it after a package upgrade, which Ninja misses because dpkg installs files with old timestamps.
+  set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "" UNITY_BUILD OFF)
+  set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx)
+  file(GLOB installed_packages /var/lib/dpkg/status)
+  add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${source}.h ${installed_packages} VERBATIM
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E -frewrite-includes -x c++ - < ${source}.h | sha256sum > ${source}.sum
+    COMMAND ${CMAKE_COMMAND} -E copy_if_different ${source}.sum ${header}.pch.sum)
+  target_sources(${target} PRIVATE ${header}.pch.sum)
+  set_source_files_properties(${header}.cxx PROPERTIES OBJECT_DEPENDS ${header}.pch.sum)
+endfunction()
+
+# Three headers instead of one, because every file pays for loading what it does not use.
+set(common algorithm array atomic charconv chrono condition_variable deque expected filesystem fstream functional map memory mutex optional
+  random ranges set span sstream stop_token string thread unordered_map unordered_set variant vector fmt/chrono.h fmt/format.h)
+precompile(common LINK fmt::fmt HEADERS ${common})
+precompile(grpc LINK fmt::fmt Boost::json gRPC::grpc++ HEADERS ${common} boost/json.hpp google/protobuf/generated_message_reflection.h
+  google/protobuf/map_field_inl.h google/protobuf/message.h grpcpp/grpcpp.h)
+if(BUILD_TESTING)
+  precompile(gtest LINK fmt::fmt GTest::gmock HEADERS ${common} gmock/gmock.h gtest/gtest.h)
+endif()
+
+syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
+list(JOIN SYZYGY_UNOPTIMIZED | folders)
+foreach(target IN LISTS targets)
+  get_target_property(directory ${target} SOURCE_DIR)
+  file(RELATIVE_PATH directory ${CMAKE_SOURCE_DIR} ${directory})
+  if(NOT directory MATCHES "^(${folders})(/|$)" OR (BUILD_TESTING AND target MATCHES "${cpu_bound}"))
+    continue()
+  endif()
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  if(libraries MATCHES "GTest::")
+    set(header gtest)
+  elseif(directory MATCHES "^(proto|client|daemon|src/transport|tests/bench)")
+    set(header grpc)
+  else()
+    set(header common)
+  endif()
+  target_compile_options(${target} PRIVATE ${unoptimized})
+  target_precompile_headers(${target} REUSE_FROM precompiled_${header})
+endforeach()
