@@ -52,6 +52,16 @@ TEST(Json, EscapesStandForWhatTheyMean) {
   }
 }
 
+// PostgreSQL's parser copies the bytes of a literal into its output, whatever their encoding.
+TEST(Json, InvalidUtf8IsKept) {
+  for (const std::string bytes : {"\xff", "caf\xe9", "\xc3", "\xc0\x80", "\xed\xa0\x80"}) {
+    const std::string json = '"' + bytes + '"';
+    const auto tree = JsonTree::read(json, kDepthMax);
+    ASSERT_TRUE(tree);
+    EXPECT_EQ(tree->root().text(), bytes);
+  }
+}
+
 TEST(Json, AnyBytesGiveAnAnswer) {
   for (const std::string_view broken : {"", " ", "{", "[", "]", "{]", "[1,]", "[,1]", "{\"a\"}", "{\"a\":}",
                                         "{\"a\":1,}", "{a:1}", "[1 2]", "tru", "-", "[1]x", "\"a\"b", "nul"}) {
