@@ -30,6 +30,7 @@ class Browser:
                 "--headless",
                 "--no-sandbox",  # tests may run as root
                 "--disable-gpu",
+                "--force-prefers-reduced-motion",  # without a GPU, the pulsing status dot keeps a core busy
                 "--disable-dev-shm-usage",
                 "--disable-background-networking",
                 "--disable-component-update",
