@@ -21,7 +21,7 @@ def run(program: str, words: List[str], directory: str, codes: Container[int] = 
     except OSError as error:
         if isinstance(error, FileNotFoundError):
             raise Failed(
-                f"the program {program} was not found; install it as docs/install.md describes, or set its path with --syzygy or SYZYGY"
+                f"the program {program} was not found; install a Syzygy release on the PATH, or set its path with --syzygy or SYZYGY"
             ) from None
         raise Failed(f"the program {program} could not be started: {error.strerror}; check --syzygy or SYZYGY") from None
     if done.returncode not in codes or not done.stdout:
