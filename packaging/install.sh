@@ -20,7 +20,14 @@ END
 done
 
 "$checkout/dev" package tarball
-tar -xzf "$checkout/dist/syzygy-$("$checkout/dev" version)-linux-$(uname -m).tar.gz" -C "$prefix" --strip-components=1
+
+# A program must not run with the libraries of another version, so their directory is replaced whole, after it is unpacked.
+staged=$(mktemp -d "$prefix/libexec/.syzygy.XXXXXX")
+trap 'rm -rf "$staged"' EXIT
+tar -xzf "$checkout/dist/syzygy-$("$checkout/dev" version)-linux-$(uname -m).tar.gz" -C "$staged" --strip-components=1
+[ ! -e "$prefix/libexec/syzygy" ] || mv "$prefix/libexec/syzygy" "$staged/previous"
+mv "$staged/libexec/syzygy" "$prefix/libexec/syzygy"
+cp --recursive --remove-destination "$staged"/{bin,share} "$prefix"
 
 echo "installed syzygy and syzygyd in $prefix/bin"
 # shellcheck disable=SC2016  # $PATH is for the user's shell to expand

@@ -56,8 +56,13 @@ class ProgramsTest(FromGitTest):
     def test_one_command_builds_and_installs(self) -> None:
         system = self.system("bookworm")  # cannot see the clone or this machine's libraries
         prefix = os.path.relpath(system.root + "/opt/tools", self.directory / "syzygy")
+        leftover = Path(system.root, "opt/tools/libexec/syzygy/library-of-an-earlier-version.so")
+        leftover.parent.mkdir(parents=True)
+        leftover.touch()
         output = self.shell(documented("git clone").replace("--prefix ~/.local", f"--prefix {prefix}"))
         self.assertIn(f"installed syzygy and syzygyd in {system.root}/opt/tools/bin", output)
+        self.assertFalse(leftover.exists())
+        self.assertEqual(os.listdir(leftover.parents[1]), ["syzygy"])
         self.follow_the_readme(system, client="/opt/tools/bin", daemon="/opt/tools/bin")
 
     def test_an_unusable_prefix_is_refused_before_the_build(self) -> None:
