@@ -40,6 +40,7 @@ jobs:
       - name: Run the tests and checks
         run: |
           git config --global --add safe.directory "$PWD"
+          rm -f .ci/passed  # a pull request could claim any pass; the restored cache holds those of this workflow
           .ci/run
       - name: Check whether the pull request affects Kubernetes
         id: kubernetes

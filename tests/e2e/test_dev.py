@@ -94,11 +94,12 @@ class UnchangedInputsTest(MiniatureProject):
         super().setUp()
         self.write(".gitignore", "build\ncache\nevents\nfail-*\n")
         self.write("build/asan/tests/sim/sim", "#!/bin/sh")
+        (self.root / ".ci").mkdir()
         self.execute("git", "init", "--quiet")
 
-    def runs(self, leg: str = "asan", status: int = 0, changed: str = "1", **variables: str) -> bool:
+    def runs(self, legs: str = "asan", status: int = 0, changed: str = "1", **variables: str) -> bool:
         self.write("events", "")
-        self.execute("./dev", "check", leg, status=status, SYZYGY_CHECK_CHANGED=changed, **variables)
+        self.execute("./dev", "check", *legs.split(), status=status, SYZYGY_CHECK_CHANGED=changed, **variables)
         return "parser" in self.events()
 
     def test_a_check_is_skipped_until_its_inputs_change(self) -> None:
@@ -113,6 +114,38 @@ class UnchangedInputsTest(MiniatureProject):
 
     def test_a_plain_check_always_runs_and_its_failure_cancels_an_earlier_pass(self) -> None:
         self.assertTrue(self.runs())
+        self.write("fail-parser", "")
+        self.assertTrue(self.runs(status=1, changed=""))
+        self.assertTrue(self.runs())
+
+    def move_to_a_new_machine(self) -> None:
+        shutil.rmtree(self.root / "cache")
+
+    def test_only_a_recorded_pass_counts_on_another_machine(self) -> None:
+        self.assertTrue(self.runs("asan tsan"))
+        self.assertFalse(self.runs("--record asan"))
+        self.move_to_a_new_machine()
+        self.assertFalse(self.runs())
+        self.assertTrue(self.runs("tsan"))
+        self.write("src/parser.cpp", "new")
+        self.assertTrue(self.runs())
+
+    def test_the_record_keeps_the_last_pass_of_each_check(self) -> None:
+        self.runs("--record tsan asan")
+        self.write("src/parser.cpp", "new")
+        self.runs("--record asan")
+        self.assertEqual([line.split()[0] for line in (self.root / ".ci/passed").read_text().splitlines()], ["asan", "tsan"])
+        self.move_to_a_new_machine()
+        self.assertEqual((self.runs("asan"), self.runs("tsan")), (False, True))
+
+    def test_a_failure_is_not_recorded(self) -> None:
+        self.write("fail-parser", "")
+        self.runs("--record asan", status=1)
+        self.move_to_a_new_machine()
+        self.assertTrue(self.runs())
+
+    def test_a_failure_on_this_machine_overrides_the_record(self) -> None:
+        self.runs("--record asan")
         self.write("fail-parser", "")
         self.assertTrue(self.runs(status=1, changed=""))
         self.assertTrue(self.runs())
@@ -141,6 +174,13 @@ class SelectionTest(MiniatureProject):
         self.write("fail-install", "")
         self.execute("./dev", "test", status=1)
         self.assertNotIn("parser", self.events())
+
+    def test_nothing_starts_after_a_failed_build(self) -> None:
+        self.write("CMakeLists.txt", PROJECT.replace("COMMAND echo", "COMMAND false").replace("unit_test_programs", "syzygy syzygyd"))
+        self.write("demo/run", "#!/bin/sh\necho demo >>events")
+        self.execute("./dev", "test", status=1)
+        self.execute("./dev", "demo", status=1)
+        self.assertEqual(self.events(), ["install helm"])
 
     def test_the_demo_uses_installed_programs(self) -> None:
         self.write("demo/run", '#!/bin/sh\necho "$@"')
@@ -174,15 +214,20 @@ class CiScriptTest(MiniatureProject):
     def setUp(self) -> None:
         super().setUp()
         self.write(".ci/run", (ROOT / ".ci" / "run").read_text())
-        self.write("dev", '#!/bin/sh\n[ "$1" != install ] || exit 0\necho "$*" >>events\necho "output of $*"\n[ "$*" != "$FAIL" ]')
+        self.write("dev", '#!/bin/sh\necho "$*" >>events\n[ "$*" != "$FAIL" ]')
 
     def test_every_leg_runs(self) -> None:
         self.execute(".ci/run", FAIL="")
         legs = {word for event in self.events() for word in event.split()}
         self.assertLessEqual(set("test format scripts tidy gcc asan tsan fuzz long kill sim".split()), legs)
 
-    def test_a_failure_in_the_background_fails_the_run(self) -> None:
-        self.assertIn("output of check tidy", self.execute(".ci/run", status=1, FAIL="check tidy"))
+    def test_a_failure_ends_the_run(self) -> None:
+        self.execute(".ci/run", status=1, FAIL="test")
+        self.assertEqual(self.events(), ["test"])
+
+    def test_the_slow_checks_are_recorded_on_request(self) -> None:
+        self.execute(".ci/run", "--record", FAIL="")
+        self.assertEqual([event for event in self.events() if "--record" not in event], ["test", "check format scripts"])
 
 
 if __name__ == "__main__":
