@@ -42,18 +42,23 @@ def check(unit: dict[str, str], build: Path, records: Path, settings: bytes) -> 
     return True
 
 
-def main(build: Path, records: Path) -> int:
-    folders = tuple(f"{build}/{folder}/" for folder in ("src", "client", "daemon"))
-    commands = json.loads((build / "compile_commands.json").read_text())
-    units = [unit for unit in commands if "/Unity/" in unit["file"] and unit["file"].startswith(folders)]
-    if not units:
-        sys.exit(f"error: {build} has no unity files; delete it and rerun ./dev check tidy")
+def check_all(units: list[dict[str, str]], build: Path, records: Path) -> int:
+    """Returns the exit code. `build` holds the units' compile_commands.json."""
     version = subprocess.run([TIDY[0], "--version"], capture_output=True, check=True).stdout
     settings = version + (ROOT / ".clang-tidy").read_bytes() + Path(__file__).read_bytes()
     records.mkdir(parents=True, exist_ok=True)
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         results = list(pool.map(lambda unit: check(unit, build, records, settings), units))
     return 0 if all(results) else 1
+
+
+def main(build: Path, records: Path) -> int:
+    folders = tuple(f"{build}/{folder}/" for folder in ("src", "client", "daemon"))
+    commands = json.loads((build / "compile_commands.json").read_text())
+    units = [unit for unit in commands if "/Unity/" in unit["file"] and unit["file"].startswith(folders)]
+    if not units:
+        sys.exit(f"error: {build} has no unity files; delete it and rerun ./dev check tidy")
+    return check_all(units, build, records)
 
 
 if __name__ == "__main__":

@@ -4,12 +4,10 @@ The list holds the files that are older than this check, and can only shrink. Pa
 """
 
 import json
-import os
 import re
 import subprocess
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import tidy
@@ -54,13 +52,9 @@ def units_to_check(root: Path, build: Path) -> list[dict[str, str]]:
 
 def main(root: Path, build: Path, records: Path) -> int:
     units = units_to_check(root, build)
-    version = subprocess.run([tidy.TIDY[0], "--version"], capture_output=True, check=True).stdout
-    settings = version + (root / ".clang-tidy").read_bytes() + Path(tidy.__file__).read_bytes()
-    records.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory() as database, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+    with tempfile.TemporaryDirectory() as database:
         Path(database, "compile_commands.json").write_text(json.dumps(units))
-        results = list(pool.map(lambda unit: tidy.check(unit, Path(database), records, settings), units))
-    return 0 if all(results) else 1
+        return tidy.check_all(units, Path(database), records)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Which C++ test files cmake/tidy_tests.py gives to clang-tidy, in a miniature repository.
+"""Which C++ test files cmake/tidy_tests.py gives to clang-tidy, and that their findings fail the check, in a miniature repository.
 
 Run by ctest (e2e_tidy_tests) through in_venv.py.
 """
@@ -9,9 +9,16 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cmake"))
 import tidy_tests
+
+# ./dev test does not install clang-tidy. This substitute fails if its last argument is a file that contains the word "finding".
+CLANG_TIDY = """#!/bin/sh
+for file; do :; done
+! grep -sq finding -- "$file"
+"""
 
 
 class SelectionTest(unittest.TestCase):
@@ -23,7 +30,7 @@ class SelectionTest(unittest.TestCase):
             path.parent.mkdir(parents=True, exist_ok=True)
             path.touch()
         unity.write_text("".join(f'#include "{source}"\n' for source in sources))
-        unit = {"directory": str(self.root), "file": str(unity), "command": f"c++ -DFLAG -c {unity}"}
+        unit = {"directory": str(self.root), "file": str(unity), "command": f"clang++-19 -DFLAG -o unity.o -c {unity}"}
         (self.root / "build/compile_commands.json").write_text(json.dumps([unit]))
         self.git("init")
         self.commit_list("tests/old.cpp")
@@ -41,7 +48,17 @@ class SelectionTest(unittest.TestCase):
         return [unit["command"] for unit in tidy_tests.units_to_check(self.root, self.root / "build")]
 
     def test_a_new_file_is_checked_with_the_flags_of_its_unity_file(self):
-        self.assertEqual(self.commands(), [f"c++ -DFLAG -c {self.root}/tests/new.cpp"])
+        self.assertEqual(self.commands(), [f"clang++-19 -DFLAG -o unity.o -c {self.root}/tests/new.cpp"])
+
+    def test_a_finding_fails_the_check_unless_its_file_is_exempt(self):
+        program = self.root / "clang-tidy"
+        program.write_text(CLANG_TIDY)
+        program.chmod(0o755)
+        self.enterContext(mock.patch("tidy.TIDY", [str(program)]))
+        self.enterContext(mock.patch.dict("os.environ", SYZYGY_CHECK_CHANGED="1"))
+        for name, code in (("old.cpp", 0), ("new.cpp", 1), ("new.cpp", 1)):  # a failure is not recorded as a pass
+            (self.root / "tests" / name).write_text("int finding;\n")
+            self.assertEqual(tidy_tests.main(self.root, self.root / "build", self.root / "records"), code, name)
 
     def test_the_list_cannot_grow(self):
         self.commit_list("tests/old.cpp", "tests/new.cpp")
