@@ -1,7 +1,8 @@
 // json.h - a fast read-only JSON tree for the output of PostgreSQL's parser, of which a large directory has 100,000.
 //
-// Values are stored in one array in pre-order, and names and strings point into the text, so parsing costs little more
-// than one scan. Accepts any bytes. A value lives as long as its tree, even if the tree is moved.
+// Boost.JSON's event parser reads the text. Values are stored in one array in pre-order, and names and strings in one
+// buffer, so a tree needs few allocations. Accepts any bytes. A value lives as long as its tree, even if the tree
+// is moved.
 #pragma once
 
 #include <cstddef>
