@@ -26,8 +26,7 @@ class SmallDisk:
         except BaseException:
             self.close()
             raise
-        # Entering a mount namespace resets the root directory; --root keeps that of a chroot.
-        namespaces = ["--mount", "--root"] if os.getuid() == 0 else ["--user", "--preserve-credentials", "--mount"]
+        namespaces = ["--mount"] if os.getuid() == 0 else ["--user", "--preserve-credentials", "--mount"]
         self.enter: List[str] = ["nsenter", *namespaces, f"--target={self._holder.popen.pid}", "--"]
 
     def _seen(self, name: str) -> str:
