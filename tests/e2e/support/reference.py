@@ -19,6 +19,11 @@ class Command(NamedTuple):
     footer: str  # examples and exit codes; empty if it is the same as the parent command's
 
 
+def _with_default_in_brackets(syntax: str) -> str:
+    """The CLI11 of Debian 12 prints a default as `TEXT=wait`, and that of Debian 13 as `TEXT [wait]`."""
+    return re.sub(r"=(\S+)", r" [\1]", syntax)
+
+
 def _options(text: str) -> List[Option]:
     """The options and positional arguments. A description starts in a fixed column, on the next line if the syntax is too long."""
     help_line = re.search(r"^  -h,--help +", text, re.MULTILINE)
@@ -28,7 +33,7 @@ def _options(text: str) -> List[Option]:
     for first, rest in re.findall(rf"^(  \S.*)\n((?: {{{column}}}.*\n)*)", text, re.MULTILINE):
         syntax, description = (first, rest) if rest else (first[:column], first[column:])
         if "--help" not in syntax:
-            options.append((syntax.strip(), " ".join(description.split())))
+            options.append((_with_default_in_brackets(syntax.strip()), " ".join(description.split())))
     return options
 
 
@@ -59,7 +64,7 @@ def reference_page(client: str, daemon: str) -> str:
     shared = sorted(option for option, count in counts.items() if count >= SHARED_BY)
     parts = [
         "# Command reference",
-        "This page is generated from `--help`; do not edit it. Defaults appear in brackets or after `=`. For examples, see [commands.md](commands.md).",
+        "This page is generated from `--help`; do not edit it. Defaults appear in brackets. For examples, see [commands.md](commands.md).",
         "\n".join(f"- [{command.name}](#{command.name.replace(' ', '-')})" for command in commands if command.name.count(" ") == 1),
         "## Shared options",
         _table(shared),
