@@ -125,15 +125,15 @@ std::string history_checksum(std::string_view key, std::uint64_t revision, std::
   return checksum_of(std::move(row));
 }
 
-Version version_at(const Statement& row, int column) {
+Version version_at(const PreparedStatement& row, int column) {
   return {std::string(row.blob(column)), row.number(column + 1), std::string(row.blob(column + 2))};
 }
 
-bool record_holds(const Statement& row) {
+bool record_holds(const PreparedStatement& row) {
   return row.blob(6) == record_checksum(row.blob(0), version_at(row, 1), row.number(4), row.blob(5));
 }
 
-bool history_holds(const Statement& row) {
+bool history_holds(const PreparedStatement& row) {
   return row.blob(3) == history_checksum(row.blob(0), row.number(1), row.blob(2));
 }
 
@@ -288,7 +288,7 @@ Result<std::uint64_t> check_file(const Connection& connection, const std::filesy
   }
 }
 
-Result<void> run(Statement& statement) {
+Result<void> run(PreparedStatement& statement) {
   Cursor cursor(statement);
   const auto done = cursor->step();
   if (!done) return std::unexpected(done.error());
@@ -306,10 +306,10 @@ struct SqliteStore::Files {
   std::uint64_t counter = 0;
 
   std::unique_ptr<Connection> writer;
-  Statement begin, commit, rollback, version, insert, update, append, trim, settle;
+  PreparedStatement begin, commit, rollback, version, insert, update, append, trim, settle;
 
   std::unique_ptr<Connection> reader;
-  Statement load, scan, history;
+  PreparedStatement load, scan, history;
 
   Files(std::filesystem::path d, DirectoryLock l)
       : directory(std::move(d)), file(directory / "syzygy.db"), lock(std::move(l)) {}
@@ -356,7 +356,7 @@ Result<void> SqliteStore::Files::open() {
   reader = std::move(*opened);
   if (auto set = reader->execute(kReaderSettings); !set) return set;
 
-  const std::tuple<Connection&, const char*, Statement&> statements[] = {
+  const std::tuple<Connection&, const char*, PreparedStatement&> statements[] = {
       {*writer, "BEGIN IMMEDIATE", begin}, {*writer, "COMMIT", commit},      {*writer, "ROLLBACK", rollback},
       {*writer, kSelectVersion, version},  {*writer, kInsertRecord, insert}, {*writer, kUpdateRecord, update},
       {*writer, kInsertHistory, append},   {*writer, kTrimHistory, trim},    {*writer, kSettle, settle},
@@ -442,7 +442,7 @@ Result<std::vector<HistoryRow>> SqliteStore::history(const std::string& key, std
 Result<void> SqliteStore::settle() {
   if (!unsettled_) return {};
   if (auto begun = files_->begin_writing(); !begun) return begun;
-  for (Statement* statement : {&files_->settle, &files_->commit}) {
+  for (PreparedStatement* statement : {&files_->settle, &files_->commit}) {
     auto done = run(*statement);
     if (done) continue;
     files_->roll_back();
@@ -470,7 +470,7 @@ Result<CommitResult> SqliteStore::apply(const Change& change) {
 
   CommitResult result{CommitOutcome::kCommitted, {files_->epoch, ++counter_, mint_commit()}};
   const std::string checksum = record_checksum(change.key, result.version, last_revision, change.bytes);
-  Statement& write = exists ? files_->update : files_->insert;
+  PreparedStatement& write = exists ? files_->update : files_->insert;
   write.bind_blob(1, change.key).bind(2, result.version.epoch).bind(3, result.version.counter);
   write.bind(4, result.version.commit).bind(5, last_revision).bind_blob(6, change.bytes).bind(7, checksum);
   if (auto written = run(write); !written) return std::unexpected(std::move(written.error()));

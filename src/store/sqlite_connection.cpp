@@ -21,41 +21,41 @@ bool for_want_of_room(int error_number) {
 
 }  // namespace
 
-Statement& Statement::bind(int index, std::string_view text) {
+PreparedStatement& PreparedStatement::bind(int index, std::string_view text) {
   sqlite3_bind_text64(statement_.get(), index, text.data(), text.size(), SQLITE_STATIC, SQLITE_UTF8);
   return *this;
 }
 
-Statement& Statement::bind_blob(int index, std::string_view bytes) {
+PreparedStatement& PreparedStatement::bind_blob(int index, std::string_view bytes) {
   // A null pointer would bind NULL, and an empty view may carry one.
   sqlite3_bind_blob64(statement_.get(), index, bytes.empty() ? "" : bytes.data(), bytes.size(), SQLITE_STATIC);
   return *this;
 }
 
-Statement& Statement::bind(int index, std::uint64_t number) {
+PreparedStatement& PreparedStatement::bind(int index, std::uint64_t number) {
   sqlite3_bind_int64(statement_.get(), index, static_cast<sqlite3_int64>(number));
   return *this;
 }
 
-Result<bool> Statement::step() {
+Result<bool> PreparedStatement::step() {
   const int code = sqlite3_step(statement_.get());
   if (code == SQLITE_ROW) return true;
   if (code == SQLITE_DONE) return false;
   return std::unexpected(connection_->error_of(code));
 }
 
-void Statement::reset() {
+void PreparedStatement::reset() {
   sqlite3_reset(statement_.get());
   sqlite3_clear_bindings(statement_.get());
 }
 
-std::string_view Statement::blob(int column) const {
+std::string_view PreparedStatement::blob(int column) const {
   const void* bytes = sqlite3_column_blob(statement_.get(), column);
   if (bytes == nullptr) return {};
   return {static_cast<const char*>(bytes), static_cast<std::size_t>(sqlite3_column_bytes(statement_.get(), column))};
 }
 
-std::uint64_t Statement::number(int column) const {
+std::uint64_t PreparedStatement::number(int column) const {
   return static_cast<std::uint64_t>(sqlite3_column_int64(statement_.get(), column));
 }
 
@@ -77,12 +77,12 @@ Result<void> Connection::execute(const char* sql) const {
   return {};
 }
 
-Result<Statement> Connection::prepare(std::string_view sql) const {
+Result<PreparedStatement> Connection::prepare(std::string_view sql) const {
   sqlite3_stmt* prepared = nullptr;
   const int code = sqlite3_prepare_v3(database_.get(), sql.data(), static_cast<int>(sql.size()),
                                       SQLITE_PREPARE_PERSISTENT, &prepared, nullptr);
   if (code != SQLITE_OK) return std::unexpected(error_of(code));
-  Statement statement;
+  PreparedStatement statement;
   statement.connection_ = this;
   statement.statement_.reset(prepared);
   return statement;

@@ -1,6 +1,6 @@
 // sqlite_connection.h - wraps SQLite's API for the store: a connection and its prepared statements.
 //
-// Not thread-safe: the owner guards a Connection and its Statements with one mutex. Every Error names the file and
+// Not thread-safe: the owner guards a Connection and its statements with one mutex. Every Error names the file and
 // gives advice, so callers return it unchanged. For codes and reasons, see error_of().
 #pragma once
 
@@ -19,14 +19,14 @@ namespace syzygy {
 class Connection;
 
 // A prepared statement. Bind, step and read columns, then reset it (Cursor does) to release its snapshot.
-class Statement {
+class PreparedStatement {
  public:
-  Statement() = default;
+  PreparedStatement() = default;
 
   // Bound values are not copied and must stay valid until the reset.
-  Statement& bind(int index, std::string_view text);
-  Statement& bind_blob(int index, std::string_view bytes);
-  Statement& bind(int index, std::uint64_t number);
+  PreparedStatement& bind(int index, std::string_view text);
+  PreparedStatement& bind_blob(int index, std::string_view bytes);
+  PreparedStatement& bind(int index, std::uint64_t number);
 
   // Returns true if a row is available, false when done.
   Result<bool> step();
@@ -48,14 +48,14 @@ class Statement {
 // Resets a statement at the end of its use.
 class Cursor {
  public:
-  explicit Cursor(Statement& statement) : statement_(statement) {}
+  explicit Cursor(PreparedStatement& statement) : statement_(statement) {}
   ~Cursor() { statement_.reset(); }
   Cursor(const Cursor&) = delete;
   Cursor& operator=(const Cursor&) = delete;
-  Statement* operator->() { return &statement_; }
+  PreparedStatement* operator->() { return &statement_; }
 
  private:
-  Statement& statement_;
+  PreparedStatement& statement_;
 };
 
 class Connection {
@@ -67,7 +67,7 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
 
   Result<void> execute(const char* sql) const;
-  [[nodiscard]] Result<Statement> prepare(std::string_view sql) const;
+  [[nodiscard]] Result<PreparedStatement> prepare(std::string_view sql) const;
   // The first column of the first row, as text; "" without a row.
   [[nodiscard]] Result<std::string> ask(std::string_view sql) const;
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(database_.get()) == 0; }
