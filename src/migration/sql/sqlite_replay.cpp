@@ -24,7 +24,7 @@ struct Shape {
   std::set<std::string> checks;                     // as written, without spaces
 };
 
-using Tables = std::map<std::string, Shape>;  // by lowercase name, since SQLite ignores case
+using Shapes = std::map<std::string, Shape>;  // by lowercase name, since SQLite ignores case
 
 std::string small(std::string_view text) {
   std::string folded(text);
@@ -318,8 +318,8 @@ struct SqliteReplay::State {
   // --- table shapes
 
   // Those of `wanted` that exist.
-  Tables tables(const std::set<std::string>& wanted) {
-    Tables found;
+  Shapes tables(const std::set<std::string>& wanted) {
+    Shapes found;
     for (const std::string& name : wanted) {
       make_room();
       fetch({name});
@@ -410,7 +410,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     }
   }
   if (state_->temporary) state_->put_away();  // temporary objects end with their migration
-  const Tables before = rebuilt.empty() ? Tables{} : state_->tables(named);
+  const Shapes before = rebuilt.empty() ? Shapes{} : state_->tables(named);
   bool sound = true;
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (state_->quit.stop_requested()) return analyses;
@@ -422,7 +422,7 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
     if (makes_schema && !state_->replay(statements[i], action)) sound = false;
   }
   if (!sound || rebuilt.empty()) return analyses;
-  const Tables after = state_->tables(named);
+  const Shapes after = state_->tables(named);
   std::erase_if(rebuilt, [&](const std::string& name) { return !before.contains(name) || !after.contains(name); });
   if (rebuilt.empty()) return analyses;
 
