@@ -46,6 +46,20 @@ if(BUILD_TESTING)
   precompile(gtest LINK fmt::fmt GTest::gmock HEADERS ${common} gmock/gmock.h gtest/gtest.h)
 endif()
 
+# Our most widely used headers. They are not part of the checksum, and an edit to one recompiles everything, so this suits only a tree that is built
+# once and without ccache.
+option(SYZYGY_PRECOMPILE_OWN_HEADERS "Also precompile the project's headers; set by the quick preset" OFF)
+if(SYZYGY_PRECOMPILE_OWN_HEADERS)
+  set(own <base/activity.h> <db/connection.h> <migration/plan/plan.h> <migration/rules/rule.h> <round/round.h> <store/store.h>)
+  foreach(target IN ITEMS precompiled_common precompiled_grpc)
+    target_precompile_headers(${target} PRIVATE ${own})
+    target_link_libraries(${target} PRIVATE syzygy_options)
+  endforeach()
+  target_precompile_headers(precompiled_grpc PRIVATE <syzygy/v1/syzygy.pb.h>)
+  target_include_directories(precompiled_grpc SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/proto)
+  add_dependencies(precompiled_grpc generated)
+endif()
+
 syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
 list(JOIN SYZYGY_UNOPTIMIZED | folders)
 foreach(target IN LISTS targets)

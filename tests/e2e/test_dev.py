@@ -219,7 +219,7 @@ class CiScriptTest(MiniatureProject):
     def test_every_leg_runs(self) -> None:
         self.execute(".ci/run", FAIL="")
         legs = {word for event in self.events() for word in event.split()}
-        self.assertLessEqual(set("test format scripts tidy gcc asan tsan fuzz long kill sim".split()), legs)
+        self.assertLessEqual(set("test format scripts tidy gcc quick asan tsan fuzz long kill sim".split()), legs)
 
     def test_a_failure_ends_the_run(self) -> None:
         self.execute(".ci/run", status=1, FAIL="test")
