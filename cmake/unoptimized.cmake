@@ -6,7 +6,7 @@ if(NOT SYZYGY_UNOPTIMIZED)
 endif()
 
 # The random tests and the simulations spend their time in these targets, so a build with tests optimises them.
-set(cpu_bound "^syzygy_(base|round|engine|migration|fleet)|^(sim|walk_test|oracle_test|codec_test)$|planted_test$")
+set(cpu_bound "^syzygy_(base|round|engine|fleet)|^(sim|walk_test|oracle_test|codec_test)$|planted_test$")
 # Clang rejects a precompiled header that was built with another optimisation, relocation or threading option.
 set(unoptimized -O0 -fPIC -pthread)
 
