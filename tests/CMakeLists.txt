@@ -11,6 +11,19 @@ link_libraries(syzygy_test_paths)
 add_custom_target(unit_test_programs)  # what ./dev test unit builds
 add_custom_target(test_programs)  # what ./dev test builds
 
+# ./dev selects tests by these labels:
+#   unit            needs no server, browser or third-party tool (./dev test unit)
+#   long, planted   too slow for ./dev test; ./dev check long runs them
+#   longest         has a check of its own
+#   no-sanitizer    a sanitizer would learn nothing from it
+#   no-tsan         the same for ThreadSanitizer only, or it cannot pass there
+#   needs-TOOL      TOOL is installed first (tests/e2e/support/tools.py)
+#
+# syzygy_label(LABEL TEST...): adds a label to tests of the current directory.
+function(syzygy_label label)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
+endfunction()
+
 # syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [WHOLE]): one GoogleTest program, its cases run by ctest in parallel.
 # WHOLE: one entry for the whole program, because its cases share a server that takes long to start. What takes long starts first (COST),
 # also where ctest knows no times yet.
