@@ -17,6 +17,7 @@ ARG BUILD_BASE=docker.io/library/debian:trixie-slim
 FROM ${BUILD_BASE} AS build
 WORKDIR /src
 COPY dev packages.txt ./
+COPY scripts scripts
 RUN ./dev install build package && rm -rf /var/lib/apt/lists/*
 COPY . .
 ARG SOURCE_DATE_EPOCH=0
@@ -30,6 +31,7 @@ COPY --from=build /src/dist/image /
 FROM ${BASE} AS tools
 WORKDIR /src
 COPY dev packages.txt ./
+COPY scripts scripts
 RUN ./dev install image
 
 FROM scratch AS client

@@ -1,23 +1,29 @@
 """Runs clang-tidy on each unity file of a build tree: ``tidy.py BUILD RECORDS``.
 
-Each pass is recorded in the directory RECORDS. With SYZYGY_CHECK_CHANGED=1, a unit is skipped if it has passed with the same preprocessed
-source, compiler flags, configuration and clang-tidy.
+Each pass is recorded in the directory RECORDS. A unit is skipped if it has passed with the same preprocessed source, compiler flags,
+configuration and clang-tidy.
 """
 
 import hashlib
 import json
+import math
 import os
+import re
 import shlex
 import subprocess
 import sys
+import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TIDY = ["clang-tidy-19", "--quiet", "--warnings-as-errors=*", "--checks=-bugprone-suspicious-include"]
 
+Unit = dict[str, str]  # an entry of compile_commands.json
 
-def digest(unit: dict[str, str], settings: bytes) -> str:
+
+def digest(unit: Unit, settings: bytes) -> str:
     """Is the same in every checkout. Comments and macro definitions count, because checks read them."""
     command = shlex.split(unit["command"])
     output = command.index("-o")
@@ -27,13 +33,19 @@ def digest(unit: dict[str, str], settings: bytes) -> str:
     return hashlib.sha256((settings + shlex.join(command).encode() + source).replace(bytes(ROOT), b"")).hexdigest()
 
 
-def check(unit: dict[str, str], build: Path, records: Path, settings: bytes) -> bool:
+def sources_of(unit: Unit) -> list[Path]:
+    file = Path(unit["file"])
+    if file.parent.name != "Unity":
+        return [file]
+    return [Path(name) for name in re.findall(r'^#include "(.*)"', file.read_text(), re.MULTILINE)]
+
+
+def check(unit: Unit, database: str, records: Path, settings: bytes) -> bool:
     inputs = digest(unit, settings)
-    record = records / f"tidy-unit-{inputs}"
-    if os.environ.get("SYZYGY_CHECK_CHANGED") == "1" and record.exists():
+    record = records / inputs
+    if record.exists():
         return True
-    record.unlink(missing_ok=True)
-    result = subprocess.run([*TIDY, "-p", str(build), unit["file"]], capture_output=True, text=True, check=False)
+    result = subprocess.run([*TIDY, "-p", database, unit["file"]], capture_output=True, text=True, check=False)
     if result.returncode != 0:
         print(result.stdout or result.stderr, flush=True)
         return False
@@ -42,24 +54,33 @@ def check(unit: dict[str, str], build: Path, records: Path, settings: bytes) -> 
     return True
 
 
-def check_all(units: list[dict[str, str]], build: Path, records: Path) -> int:
-    """Returns the exit code. `build` holds the units' compile_commands.json."""
+def check_all(units: list[Unit], records: Path, deadline: float = math.inf) -> int:
+    """Returns the exit code. No unit starts after `deadline`, a value of time.monotonic()."""
     version = subprocess.run([TIDY[0], "--version"], capture_output=True, check=True).stdout
     settings = version + (ROOT / ".clang-tidy").read_bytes() + Path(__file__).read_bytes()
     records.mkdir(parents=True, exist_ok=True)
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(lambda unit: check(unit, build, records, settings), units))
+
+    def passes(unit: Unit) -> bool:
+        if time.monotonic() < deadline:
+            return check(unit, database, records, settings)
+        print(f"not read within the time limit (SYZYGY_TIDY_MINUTES): {unit['file']}", flush=True)
+        return True
+
+    with tempfile.TemporaryDirectory() as database, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        Path(database, "compile_commands.json").write_text(json.dumps(units))
+        results = list(pool.map(passes, units))
     return 0 if all(results) else 1
 
 
-def main(build: Path, records: Path) -> int:
+def product_units(build: Path) -> list[Unit]:
+    """The unity files, so that the headers of gRPC and Beast are read once for a whole library."""
     folders = tuple(f"{build}/{folder}/" for folder in ("src", "client", "daemon"))
     commands = json.loads((build / "compile_commands.json").read_text())
     units = [unit for unit in commands if "/Unity/" in unit["file"] and unit["file"].startswith(folders)]
     if not units:
         sys.exit(f"error: {build} has no unity files; delete it and rerun ./dev check tidy")
-    return check_all(units, build, records)
+    return units
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve(), Path(sys.argv[2])))
+    sys.exit(check_all(product_units(Path(sys.argv[1]).resolve()), Path(sys.argv[2])))

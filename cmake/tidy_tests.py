@@ -4,10 +4,8 @@ The list holds the files that are older than this check, and can only shrink. Pa
 """
 
 import json
-import re
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 import tidy
@@ -37,24 +35,19 @@ def read_exempt(root: Path) -> set[Path]:
     return {root / name for name in exempt}
 
 
-def units_to_check(root: Path, build: Path) -> list[dict[str, str]]:
+def units_to_check(root: Path, build: Path) -> list[tidy.Unit]:
     """A compile command for each file by itself, with the flags of the unity file that includes it."""
     exempt = read_exempt(root)
     units = {}
     for unit in json.loads((build / "compile_commands.json").read_text()):
-        compiled = unit["file"]
-        sources = re.findall(r'^#include "(.*)"', Path(compiled).read_text(), re.MULTILINE) if "/Unity/" in compiled else [compiled]
-        for source in sources:
-            if Path(source).is_relative_to(root / "tests") and Path(source) not in exempt:
-                units[source] = {**unit, "file": source, "command": unit["command"].replace(compiled, source)}
+        for source in tidy.sources_of(unit):
+            if source.is_relative_to(root / "tests") and source not in exempt:
+                units[source] = {**unit, "file": str(source), "command": unit["command"].replace(unit["file"], str(source))}
     return list(units.values())
 
 
 def main(root: Path, build: Path, records: Path) -> int:
-    units = units_to_check(root, build)
-    with tempfile.TemporaryDirectory() as database:
-        Path(database, "compile_commands.json").write_text(json.dumps(units))
-        return tidy.check_all(units, Path(database), records)
+    return tidy.check_all(units_to_check(root, build), records)
 
 
 if __name__ == "__main__":

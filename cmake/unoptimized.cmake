@@ -7,6 +7,10 @@ endif()
 
 # The random tests and the simulations spend their time in these targets, so a build with tests optimises them.
 set(cpu_bound "^syzygy_(base|round|engine|fleet)|^(sim|walk_test|oracle_test|codec_test)$|planted_test$")
+option(SYZYGY_OPTIMIZE_MIGRATION "Also optimise src/migration, where only the long random tests spend their time; set by the long preset" OFF)
+if(SYZYGY_OPTIMIZE_MIGRATION)
+  string(APPEND cpu_bound "|^syzygy_migration")
+endif()
 # Clang rejects a precompiled header that was built with another optimisation, relocation or threading option.
 set(unoptimized -O0 -fPIC -pthread)
 

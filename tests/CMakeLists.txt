@@ -14,7 +14,8 @@ add_custom_target(test_programs)  # what ./dev test builds
 # ./dev selects tests by these labels:
 #   unit            needs no server, browser or third-party tool (./dev test unit)
 #   long, planted   too slow for ./dev test; ./dev check long runs them
-#   longest         has a check of its own
+#   compare, verify what the check of that name runs; ./dev test leaves out compare
+#   cpu-bound       too slow without optimisation or under a sanitizer
 #   no-sanitizer    a sanitizer would learn nothing from it
 #   no-tsan         the same for ThreadSanitizer only, or it cannot pass there
 #   needs-TOOL      TOOL is installed first (tests/e2e/support/tools.py)
@@ -24,12 +25,13 @@ function(syzygy_label label)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
 endfunction()
 
-# syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [WHOLE]): one GoogleTest program, its cases run by ctest in parallel.
+# syzygy_test(NAME LINK lib... SOURCES file... [LABELS label...] [NO_TSAN case...] [WHOLE]): one GoogleTest program, its cases run by ctest in parallel.
 # WHOLE: one entry for the whole program, because its cases share a server that takes long to start. What takes long starts first (COST),
 # also where ctest knows no times yet.
+# NO_TSAN: cases that cannot pass under ThreadSanitizer.
 # A program without LABELS that does not link syzygy_test_support, which starts PostgreSQL and Redis, gets the label `unit`.
 function(syzygy_test name)
-  cmake_parse_arguments(ARG "WHOLE" "" "LINK;SOURCES;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "WHOLE" "" "LINK;SOURCES;LABELS;NO_TSAN" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE syzygy_options ${ARG_LINK} GTest::gtest GTest::gtest_main GTest::gmock)
   # `if (c) EXPECT_EQ(...)`: the macro guards its own else, which g++ does not see.
@@ -40,10 +42,15 @@ function(syzygy_test name)
   endif()
   if(ARG_WHOLE)
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 1200 COST 100 LABELS "${ARG_LABELS}")
+    set_tests_properties(${name} PROPERTIES TIMEOUT 1800 COST 100 LABELS "${ARG_LABELS}")
   else()
+    set(filter "")
+    if(ARG_NO_TSAN AND SYZYGY_SANITIZE STREQUAL "thread")
+      list(JOIN ARG_NO_TSAN : cases)
+      set(filter TEST_FILTER -${cases})
+    endif()
     # A parameter is named as its case names it, or by its place: how it prints may hold addresses, or where this tree stands.
-    gtest_discover_tests(${name} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 300 LABELS "${ARG_LABELS}")
+    gtest_discover_tests(${name} ${filter} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 600 LABELS "${ARG_LABELS}")
   endif()
 endfunction()
 

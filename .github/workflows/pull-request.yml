@@ -1,4 +1,5 @@
-# Runs .ci/run for every pull request. It also runs on main, because a pull request can restore only its own caches and those of its base.
+# Runs .ci/run and the sanitizers for every pull request.
+# It also runs on main, because a pull request can restore only its own caches and those of its base.
 name: pull request
 
 on:
@@ -20,14 +21,14 @@ jobs:
       image: debian:12
       # The tests mount a small disk, leave orphaned processes to be reaped, and run many PostgreSQL servers, which use shared memory.
       options: --privileged --init --shm-size 1g
-    timeout-minutes: 180
+    timeout-minutes: 90
     steps:
       - name: Install what checkout and cache need
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git zstd
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          fetch-depth: 2 # the merge commit and its base
+          fetch-depth: 0 # for the base of clang-tidy, and the tests with clients of earlier releases
       - name: Restore the compiler cache and the test tools
         id: cache
         uses: actions/cache/restore@v4
@@ -40,7 +41,6 @@ jobs:
       - name: Run the tests and checks
         run: |
           git config --global --add safe.directory "$PWD"
-          rm -f .ci/passed  # a pull request could claim any pass; the restored cache holds those of this workflow
           .ci/run
       - name: Check whether the pull request affects Kubernetes
         id: kubernetes
@@ -62,3 +62,9 @@ jobs:
             ~/.cache/ccache
             ~/.cache/syzygy
           key: ${{ steps.cache.outputs.cache-primary-key }}
+
+  sanitizers:
+    uses: ./.github/workflows/checks.yml
+    with:
+      checks: asan tsan
+      seed: "1"

@@ -38,6 +38,8 @@ jobs:
       - name: What a checkout needs
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # some tests run the clients of earlier releases
       - name: The tag is the version, and the changelog knows it
         run: |
           git config --global --add safe.directory "$PWD"
@@ -45,14 +47,6 @@ jobs:
           grep -qx "## $(./dev version)" CHANGELOG.md || { echo "CHANGELOG.md has no heading '## $(./dev version)'"; exit 1; }
       - name: Every test
         run: ./dev test
-      - uses: mamba-org/setup-micromamba@v2
-        if: runner.arch == 'X64'
-        with:
-          init-shell: none
-          generate-run-shell: false
-      - name: Test the charts on a real API server
-        if: runner.arch == 'X64'
-        run: ./dev check kubernetes
       - name: Build the packages, and try each in an empty system
         run: ./dev check package
       - name: Archive the contents of the images, because an artifact loses file modes
@@ -71,25 +65,7 @@ jobs:
           overwrite: true
 
   checks:
-    runs-on: ubuntu-24.04
-    container:
-      image: debian:12
-      options: --privileged --init --shm-size 1g
-    timeout-minutes: 360
-    steps:
-      - name: Install what checkout needs
-        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-          generate-run-shell: false
-      - name: Run the tests on Debian 12
-        run: |
-          git config --global --add safe.directory "$PWD"
-          ./dev test
-      - name: Run the slow checks, including those that CI skips when their files are unchanged
-        run: ./dev check
+    uses: ./.github/workflows/checks.yml
 
   images:
     needs: packages

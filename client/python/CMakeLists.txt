@@ -8,6 +8,6 @@ foreach(python IN ITEMS ${Python3_EXECUTABLE} ${pythons})
   if(version VERSION_GREATER_EQUAL 3.8 AND NOT TEST python_client_${version})
     add_test(NAME python_client_${version} COMMAND ${python} -B -W error::ResourceWarning -m unittest discover -t . -s tests
       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-    set_tests_properties(python_client_${version} PROPERTIES TIMEOUT 120 LABELS "python;unit")
+    set_tests_properties(python_client_${version} PROPERTIES TIMEOUT 600 LABELS "python;unit;no-sanitizer")
   endif()
 endforeach()

@@ -1,6 +1,7 @@
 # End-to-end tests: real processes, real servers. Every test_*.py below this folder is a CTest test: test_gate.py is e2e_gate, and
 # django/test_gate.py is e2e_django_gate. A new module needs no entry here. The labels are defined in tests/CMakeLists.txt.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+option(SYZYGY_FORBID_SKIPS "Fail a module that skips a test; set by the long preset" OFF)
 
 # e2e_command(NAME ARGUMENT...): runs Python in the virtual environment under build/, with SYZYGY and SYZYGYD naming the programs.
 function(e2e_command name)
@@ -14,6 +15,9 @@ endfunction()
 function(e2e_python name module)
   e2e_command(${name} -m unittest -v ${module})
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ${ARGN})
+  if(SYZYGY_FORBID_SKIPS AND NOT name MATCHES "^e2e_django_")  # ./dev check django has the same rule across versions of Django
+    set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION "OK \\(skipped=")
+  endif()
 endfunction()
 
 file(GLOB_RECURSE modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
@@ -28,12 +32,14 @@ foreach(module IN LISTS modules)
     syzygy_label(django ${name})
   elseif(name MATCHES "^e2e_dashboard_")
     syzygy_label(browser ${name})
+  elseif(name MATCHES "^e2e_verify_")
+    syzygy_label(verify ${name})
   endif()
 endforeach()
 
 e2e_python(e2e_restart_every_moment tests.e2e.test_restart SYZYGY_LONG=1)
 e2e_python(e2e_hostile_long tests.e2e.test_hostile SYZYGY_LONG=1)
-e2e_command(e2e_kill_loop -m tests.e2e.kill_loop --rounds 12 --state ${CMAKE_BINARY_DIR}/kill-loop)
+e2e_command(e2e_kill_loop -m tests.e2e.kill_loop --rounds 12 --seed 1 --state ${CMAKE_BINARY_DIR}/kill-loop)
 e2e_command(compare -m tests.compare.run)
 
 set_property(TEST e2e_install APPEND PROPERTY ENVIRONMENT BUILD=${CMAKE_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER} CC=${CMAKE_C_COMPILER})
@@ -43,7 +49,7 @@ endif()
 
 # e2e_disk_full mounts a small disk, which not every container may.
 syzygy_label(long e2e_restart_every_moment e2e_hostile_long e2e_disk_full)
-syzygy_label(longest compare)
+syzygy_label(compare compare)
 
 syzygy_label(needs-migration-tools e2e_tools e2e_format_oracle e2e_verify_clients compare)
 syzygy_label(needs-drizzle e2e_format_oracle)
@@ -52,7 +58,7 @@ syzygy_label(needs-app-servers e2e_django_presence)
 
 # These test scripts, documents and other tools. What e2e_install links against the library would have to be instrumented too.
 syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_deploy e2e_dev e2e_docs e2e_format_oracle e2e_grafana e2e_install e2e_proxies
-  e2e_tidy_tests e2e_tools)
+  e2e_tidy_changes e2e_tidy_tests e2e_tools)
 # These depend on leases and timeouts that a program twenty times slower does not meet.
 syzygy_label(no-tsan e2e_continuous_delivery e2e_fault_oracle e2e_gate e2e_hostile e2e_kill_loop e2e_replicas e2e_restart e2e_restore
   e2e_store_secrets e2e_store_trouble e2e_cli_guard e2e_cli_interrupted e2e_cli_recovery)

@@ -22,6 +22,8 @@ GITHUB = os.path.join(ROOT, "deploy", "ci", "github.yml")
 GITLAB = os.path.join(ROOT, "deploy", "ci", "gitlab.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
 PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
+CHECKS = os.path.join(ROOT, ".github", "workflows", "checks.yml")
+NIGHTLY = os.path.join(ROOT, ".github", "workflows", "nightly.yml")
 HOOKS = os.path.join(ROOT, ".pre-commit-hooks.yaml")
 
 
@@ -44,7 +46,10 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
-        for schema, paths in (("vendor.github-workflows", [GITHUB, RELEASE, PULL_REQUEST]), ("vendor.gitlab-ci", [GITLAB])):
+        for schema, paths in (
+            ("vendor.github-workflows", [GITHUB, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
+            ("vendor.gitlab-ci", [GITLAB]),
+        ):
             done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
         done = python("pre_commit", "validate-manifest", HOOKS)
@@ -64,7 +69,7 @@ class CiTest(unittest.TestCase):
         self.assertEqual(sorted(used), ["check", "check", "lint", "lint", "lint"])
 
     def test_the_release_calls_what_there_is(self) -> None:
-        steps = [step["run"] for job in load(RELEASE)["jobs"].values() for step in job["steps"] if "run" in step]
+        steps = [step["run"] for job in load(RELEASE)["jobs"].values() for step in job.get("steps", []) if "run" in step]
         said = subprocess.run([os.path.join(ROOT, "dev"), "help"], capture_output=True, text=True).stdout
         for script in steps:
             done = subprocess.run(["bash", "-n", "-c", script], capture_output=True, text=True)
@@ -76,11 +81,14 @@ class CiTest(unittest.TestCase):
 
     def test_the_release_reruns_no_test(self) -> None:
         self.assertEqual(load(RELEASE)["env"]["SYZYGY_TEST_RERUN"], "0")
+        self.assertEqual(load(CHECKS)["jobs"]["check"]["env"]["SYZYGY_TEST_RERUN"], "0")
 
     def test_the_release_waits_for_every_check(self) -> None:
         jobs = load(RELEASE)["jobs"]
         self.assertIn("checks", jobs["publish"]["needs"])
-        self.assertIn("./dev check", jobs["checks"]["steps"][-1]["run"].splitlines())
+        for workflow in (RELEASE, NIGHTLY):  # without inputs, so every check runs with a fresh seed
+            self.assertEqual(load(workflow)["jobs"]["checks"], {"uses": "./.github/workflows/checks.yml"})
+        self.assertIn('./dev check "$JOB"', load(CHECKS)["jobs"]["check"]["steps"][-1]["run"].splitlines())
 
     def test_nothing_runs_where_no_migration_changed(self) -> None:
         for changes in (load(GITHUB)[True]["pull_request"], load(GITLAB)["migrations"]["rules"][0]["changes"]):  # YAML reads `on` as true

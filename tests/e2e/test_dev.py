@@ -30,6 +30,7 @@ foreach(name parser e2e_charts)
   add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND sh -c "echo ${name} >>events; ! rm fail-${name}")
 endforeach()
 set_tests_properties(parser PROPERTIES LABELS unit)
+set_tests_properties(e2e_charts PROPERTIES LABELS "e2e;needs-helm;no-sanitizer")
 """
 IN_VENV = """
 import os, sys
@@ -44,6 +45,7 @@ class MiniatureProject(unittest.TestCase):
         self.root = Path(tempfile.mkdtemp(prefix="syzygy-dev-")).resolve()
         self.addCleanup(shutil.rmtree, self.root)
         shutil.copy(ROOT / "dev", self.root)
+        shutil.copytree(ROOT / "scripts", self.root / "scripts")
         self.write("packages.txt", "".join(re.findall(r"^\[.*\]\n", (ROOT / "packages.txt").read_text(), re.MULTILINE)))
         self.write("CMakePresets.json", PRESETS)
         self.write("CMakeLists.txt", PROJECT)
@@ -60,7 +62,7 @@ class MiniatureProject(unittest.TestCase):
         return (self.root / "events").read_text().splitlines()
 
     def execute(self, *command: str, status: int = 0, **variables: str) -> str:
-        inherited = {name: value for name, value in os.environ.items() if name not in ("SYZYGY_TEST_RERUN", "SYZYGY_CHECK_CHANGED")}
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("SYZYGY_")}
         inherited["XDG_CACHE_HOME"] = str(self.root / "cache")
         environment = {**inherited, "PATH": f"{self.root}/bin:{os.environ['PATH']}", **variables}
         done = subprocess.run(
@@ -89,71 +91,49 @@ class RerunTest(MiniatureProject):
             self.assertEqual(self.events().count("parser"), runs, leg)
 
 
-class UnchangedInputsTest(MiniatureProject):
-    def setUp(self) -> None:
-        super().setUp()
-        self.write(".gitignore", "build\ncache\nevents\nfail-*\n")
-        self.write("build/asan/tests/sim/sim", "#!/bin/sh")
-        (self.root / ".ci").mkdir()
-        self.execute("git", "init", "--quiet")
+class CheckTest(MiniatureProject):
+    def jobs(self, *names: str, **variables: str) -> list[str]:
+        return [line.split()[0] for line in self.execute("./dev", "check", "--list", *names, **variables).splitlines()]
 
-    def runs(self, legs: str = "asan", status: int = 0, changed: str = "1", **variables: str) -> bool:
-        self.write("events", "")
-        self.execute("./dev", "check", *legs.split(), status=status, SYZYGY_CHECK_CHANGED=changed, **variables)
-        return "parser" in self.events()
+    def replace_check(self, name: str, body: str) -> None:
+        with open(self.root / "scripts/checks.sh", "a") as script:
+            script.write(f"check_{name}() {{ {body}; }}\n")
 
-    def test_a_check_is_skipped_until_its_inputs_change(self) -> None:
-        self.assertTrue(self.runs())
-        self.write("docs/page.md", "text")
-        self.assertFalse(self.runs())
-        self.assertTrue(self.runs("tsan"))
-        self.assertTrue(self.runs(SYZYGY_FUZZ_SECONDS="9"))
-        for text in ("new", "edited"):
-            self.write("src/parser.cpp", text)
-            self.assertTrue(self.runs())
+    def test_every_check_is_in_the_list_that_the_workflows_run(self) -> None:
+        source = "".join(path.read_text() for path in (self.root / "scripts").iterdir())
+        defined = {name.replace("_", "-") for name in re.findall(r"^check_(\w+)\(\)", source, re.MULTILINE)}
+        listed = {job.split("@")[0] for job in self.jobs(SYZYGY_OS_RELEASE="missing")}
+        self.assertEqual(listed, defined - {"tidy-changed"})
 
-    def test_a_plain_check_always_runs_and_its_failure_cancels_an_earlier_pass(self) -> None:
-        self.assertTrue(self.runs())
-        self.write("fail-parser", "")
-        self.assertTrue(self.runs(status=1, changed=""))
-        self.assertTrue(self.runs())
+    def test_an_oracle_runs_on_the_oldest_and_the_newest_postgresql(self) -> None:
+        self.assertEqual(self.jobs("split", "claims", "faults@16", "sim"), ["split@15", "split@18", "claims@18", "faults@16", "sim"])
+        self.assertEqual(self.jobs("split", SYZYGY_TEST_POSTGRES="/opt/bin"), ["split"])
 
-    def move_to_a_new_machine(self) -> None:
-        shutil.rmtree(self.root / "cache")
+    def test_a_job_gets_its_version_of_postgresql_and_the_next_does_not(self) -> None:
+        self.write("build/postgresql-99/.complete", "")
+        self.write("build/postgresql-99/bin/postgres", "#!/bin/sh")
+        self.replace_check("split", 'echo "server ${SYZYGY_TEST_POSTGRES:-default}" >>events')
+        self.replace_check("sim", "check_split")
+        self.execute("./dev", "check", "split@99", "sim")
+        self.assertEqual(self.events(), [f"server {self.root}/build/postgresql-99/bin", "server default"])
 
-    def test_only_a_recorded_pass_counts_on_another_machine(self) -> None:
-        self.assertTrue(self.runs("asan tsan"))
-        self.assertFalse(self.runs("--record asan"))
-        self.move_to_a_new_machine()
-        self.assertFalse(self.runs())
-        self.assertTrue(self.runs("tsan"))
-        self.write("src/parser.cpp", "new")
-        self.assertTrue(self.runs())
+    def test_a_failed_command_ends_its_check_but_not_the_run(self) -> None:
+        self.replace_check("sim", "false; echo sim >>events")
+        output = self.execute("./dev", "check", "sim", "tsan", status=1)
+        self.assertEqual(self.events(), ["parser"])
+        self.assertRegex(output, r"summary: 1 passed, 1 failed\nFAILED  sim .*\npassed  tsan ")
 
-    def test_the_record_keeps_the_last_pass_of_each_check(self) -> None:
-        self.runs("--record tsan asan")
-        self.write("src/parser.cpp", "new")
-        self.runs("--record asan")
-        self.assertEqual([line.split()[0] for line in (self.root / ".ci/passed").read_text().splitlines()], ["asan", "tsan"])
-        self.move_to_a_new_machine()
-        self.assertEqual((self.runs("asan"), self.runs("tsan")), (False, True))
+    def test_the_printed_command_replays_a_failure_with_its_seed(self) -> None:
+        self.replace_check("sim", 'echo "$SYZYGY_SEED" >>events; false')
+        (replay,) = re.findall(r"replay: (.*)", self.execute("./dev", "check", "sim", status=1))
+        self.execute("sh", "-c", replay, status=1)
+        first, second = self.events()
+        self.assertEqual(int(first), int(second))
 
-    def test_a_failure_is_not_recorded(self) -> None:
-        self.write("fail-parser", "")
-        self.runs("--record asan", status=1)
-        self.move_to_a_new_machine()
-        self.assertTrue(self.runs())
-
-    def test_a_failure_on_this_machine_overrides_the_record(self) -> None:
-        self.runs("--record asan")
-        self.write("fail-parser", "")
-        self.assertTrue(self.runs(status=1, changed=""))
-        self.assertTrue(self.runs())
-
-    def test_nothing_is_skipped_outside_a_git_checkout(self) -> None:
-        shutil.rmtree(self.root / ".git")
-        self.assertTrue(self.runs())
-        self.assertTrue(self.runs())
+    def test_an_unknown_check_is_refused_before_any_runs(self) -> None:
+        for name in ("tsna", "tsan@new", "", "--record"):
+            self.assertIn("unknown check", self.execute("./dev", "check", "tsan", name, status=2))
+        self.assertEqual(self.events(), [])
 
 
 class SelectionTest(MiniatureProject):
@@ -216,18 +196,13 @@ class CiScriptTest(MiniatureProject):
         self.write(".ci/run", (ROOT / ".ci" / "run").read_text())
         self.write("dev", '#!/bin/sh\necho "$*" >>events\n[ "$*" != "$FAIL" ]')
 
-    def test_every_leg_runs(self) -> None:
+    def test_it_runs_the_tests_and_then_the_linters(self) -> None:
         self.execute(".ci/run", FAIL="")
-        legs = {word for event in self.events() for word in event.split()}
-        self.assertLessEqual(set("test format scripts tidy gcc quick asan tsan fuzz long kill sim".split()), legs)
+        self.assertEqual(self.events(), ["test", "check format scripts tidy-changed"])
 
     def test_a_failure_ends_the_run(self) -> None:
         self.execute(".ci/run", status=1, FAIL="test")
         self.assertEqual(self.events(), ["test"])
-
-    def test_the_slow_checks_are_recorded_on_request(self) -> None:
-        self.execute(".ci/run", "--record", FAIL="")
-        self.assertEqual([event for event in self.events() if "--record" not in event], ["test", "check format scripts"])
 
 
 if __name__ == "__main__":

@@ -55,7 +55,6 @@ class SelectionTest(unittest.TestCase):
         program.write_text(CLANG_TIDY)
         program.chmod(0o755)
         self.enterContext(mock.patch("tidy.TIDY", [str(program)]))
-        self.enterContext(mock.patch.dict("os.environ", SYZYGY_CHECK_CHANGED="1"))
         for name, code in (("old.cpp", 0), ("new.cpp", 1), ("new.cpp", 1)):  # a failure is not recorded as a pass
             (self.root / "tests" / name).write_text("int finding;\n")
             self.assertEqual(tidy_tests.main(self.root, self.root / "build", self.root / "records"), code, name)

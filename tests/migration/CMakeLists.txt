@@ -18,6 +18,5 @@ syzygy_test(migration_claims_test WHOLE LABELS servers LINK syzygy_migration_rul
 target_link_libraries(migration_claims_test PRIVATE PkgConfig::PQXX)
 
 syzygy_test(migration_rewrite_test LINK syzygy_migration_rewrite SOURCES agreement_test.cpp generated_sql_test.cpp recipes_test.cpp rewrite_test.cpp)
-# Whoever looks for new faults leaves the seed out.
 add_test(NAME agreement_long COMMAND migration_rewrite_test --gtest_filter=Agreement.*)
-set_tests_properties(agreement_long PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT "SYZYGY_LONG=1;SYZYGY_SEED=5001")
+set_tests_properties(agreement_long PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT SYZYGY_LONG=1)

@@ -12,7 +12,7 @@ set(small_pieces GLIBC_TUNABLES=glibc.malloc.tcache_count=1000)
 add_executable(sim main.cpp ${simulation})
 target_link_libraries(sim PRIVATE syzygy_engine syzygy_round ${beside_the_engine})
 add_test(NAME sim COMMAND sim --rounds 2000)
-set_tests_properties(sim PROPERTIES TIMEOUT 300 COST 60 ENVIRONMENT "${small_pieces}")
+set_tests_properties(sim PROPERTIES TIMEOUT 900 COST 60 LABELS cpu-bound ENVIRONMENT "${small_pieces}")
 
 add_subdirectory(fleet)
 

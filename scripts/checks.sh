@@ -1,0 +1,188 @@
+# shellcheck shell=bash
+# The checks of ./dev check. Each is a row of this table and a function check_NAME, which installs and builds what it needs. A row is all
+# that the nightly and release workflows need. SYZYGY_SEED is always set. Sourced by ./dev.
+#
+# The second column says on which versions of PostgreSQL the check runs: both the oldest and the newest, the newest, or (-) Debian's.
+# A check marked `on request` runs only when it is named.
+oldest_postgres=15
+newest_postgres=18
+checks='
+format       | -          | formatting of C++ and Python
+scripts      | -          | linters and type checker for Python, shell and JavaScript
+tidy-changed | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
+tidy         | -          | clang-tidy on every file
+analyzer     | -          | the clang static analyzer
+test         | -          | ./dev test with a fresh seed
+no-skips     | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
+claims       | newest     | what the lint rules say about locks and rewrites, against the server
+verify       | newest     | syzygy verify with real clients
+long         | -          | long random tests, planted bugs and every kill point
+kill         | -          | daemons, clients and stores killed at random moments
+sim          | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
+fleet        | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
+split        | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
+backfill     | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
+faults       | both       | every fault at every round trip between the applier and the database
+formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
+django       | -          | the Django client on Django 4.2, 5.2 and 6
+compare      | -          | the statements about other tools in docs/comparison.md
+fuzz         | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
+asan         | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
+tsan         | -          | the tests under ThreadSanitizer
+gcc          | -          | the build with g++, and the tests that need no server
+quick        | -          | the build that a first ./dev demo uses
+kubernetes   | -          | the Helm charts on a real API server
+package      | -          | each package and image in an empty system; needs root
+'
+
+install_test_packages() { install_packages build run unit test demo "$@"; }
+
+# prepare_programs PRESET: for tests that run outside CTest.
+prepare_programs() {
+  install_test_packages
+  say "building"
+  build_programs "$1"
+  scratch_in_memory
+}
+
+check_test() { ./dev test; }
+
+# Builds the client of the release that tests/e2e/test_applier_production.py names, and exports its path.
+build_released_client() {
+  local commit tree
+  commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/test_applier_production.py)
+  tree=$PWD/build/released-$commit
+  git cat-file -e "$commit" 2>/dev/null || die "this clone lacks the released commit $commit; run git fetch --unshallow"
+  mkdir -p "$tree"
+  git archive "$commit" | tar -x -C "$tree"
+  (cd "$tree" && build quick syzygy)
+  export SYZYGY_RELEASED=$tree/build/quick/client/cli/syzygy
+}
+
+# Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.
+check_no_skips() {
+  install_test_packages
+  build_released_client
+  build long test_programs
+  run_tests long --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$"
+}
+
+check_claims() {
+  install_test_packages
+  build dev migration_claims_test
+  build/dev/tests/migration/migration_claims_test --gtest_brief=1
+}
+
+check_verify() {
+  prepare_programs dev
+  run_tests dev --label-regex '^verify$'
+}
+
+# Builds every target, so that the benchmarks keep compiling.
+check_long() {
+  install_test_packages
+  build long
+  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests long --label-regex '^(long|planted)$'
+}
+
+check_kill() { command_kill_loop --seed "$SYZYGY_SEED"; }
+
+check_sim() { command_sim --rounds "${SYZYGY_SIM_ROUNDS:-100000}" --from "$SYZYGY_SEED" --jobs "$jobs"; }
+
+check_fleet() {
+  install_packages build unit
+  build dev fleet
+  GLIBC_TUNABLES=glibc.malloc.tcache_count=1000 \
+    build/dev/tests/sim/fleet/fleet --weeks "${SYZYGY_FLEET_WEEKS:-10000}" --from "$SYZYGY_SEED" --jobs "$jobs"
+}
+
+check_split() {
+  prepare_programs long
+  in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
+}
+
+check_backfill() {
+  prepare_programs dev
+  in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-2000}" --seed "$SYZYGY_SEED"
+}
+
+# The cases mostly wait for leases and timeouts.
+check_faults() {
+  prepare_programs dev
+  in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 4))
+}
+
+check_formats() {
+  install_packages java
+  prepare_programs dev
+  SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v tests.e2e.test_format_oracle
+}
+
+# Django 6 needs Python 3.12, which Debian 12 lacks. SYZYGY_TEST_PYTHON names one to use instead of conda-forge's.
+check_django() {
+  local python=${SYZYGY_TEST_PYTHON:-python3}
+  prepare_programs dev
+  if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 12))'; then
+    conda_install "$PWD/build/python" python=3.12
+    python=$PWD/build/python/bin/python3
+  fi
+  "$python" -B -m tests.e2e.django.versions build/django
+}
+
+check_compare() { command_compare; }
+
+check_fuzz() {
+  install_packages build run unit check
+  build asan fuzzers
+  # shellcheck disable=SC2086
+  python3 tests/fuzz/run.py build/asan ${SYZYGY_FUZZ_TARGETS:-}
+}
+
+# run_sanitized PRESET [LABEL]: LABEL marks further tests to leave out.
+run_sanitized() {
+  install_test_packages check
+  build "$1"
+  SYZYGY_TEST_MEMORY=4 ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \
+    LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp:print_suppressions=0" \
+    TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp:ignore_noninstrumented_modules=1:halt_on_error=1" \
+    run_tests "$1" --label-exclude "^($slow_labels|browser|django|cpu-bound|no-sanitizer${2:+|$2})\$"
+}
+
+check_asan() {
+  SYZYGY_TEST_SLOWNESS=2 run_sanitized asan
+  # Fifty worlds of the simulation, instead of the thousands for which a sanitizer would need ten minutes.
+  seq "$SYZYGY_SEED" $((SYZYGY_SEED + 49)) |
+    xargs -P "$jobs" -n 1 sh -c 'output=$(build/asan/tests/sim/sim --seed "$0" 2>&1) || { printf "%s\n" "$output"; exit 1; }'
+}
+
+check_tsan() { SYZYGY_TEST_SLOWNESS=5 run_sanitized tsan no-tsan; }
+
+check_gcc() {
+  install_test_packages check
+  build gcc
+  run_tests gcc --label-exclude "^($slow_labels|servers?|python|cpu-bound)\$"
+}
+
+check_quick() {
+  install_packages build
+  build quick syzygy syzygyd
+}
+
+# SYZYGY_TEST_KUBERNETES names a directory with etcd, kube-apiserver, kube-controller-manager and kubectl to use instead of conda-forge's.
+check_kubernetes() {
+  local version=1.34.3
+  install_test_packages
+  build_programs dev
+  if [ -z "${SYZYGY_TEST_KUBERNETES:-}" ]; then
+    conda_install "$PWD/build/kubernetes-$version" "kubernetes-server=$version" "kubernetes-client=$version" etcd=3.4.16
+    export SYZYGY_TEST_KUBERNETES=$PWD/build/kubernetes-$version/bin
+  fi
+  in_venv -m tests.e2e.support.tools helm
+  in_venv -m unittest -v tests.e2e.kubernetes.test_cluster
+}
+
+check_package() {
+  install_packages build demo systems
+  make_packages tarball deb wheel image
+  python3 -B -m tests.package
+}

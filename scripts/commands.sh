@@ -1,0 +1,98 @@
+# shellcheck shell=bash
+# The short commands of ./dev. It runs command_NAME for `./dev NAME`; test, check and format have files of their own.
+
+command_demo() {
+  local argument installed='' keep=()
+  for argument in "$@"; do
+    case $argument in
+      --installed) installed=1 ;;
+      --keep) keep=(--keep) ;;
+      *) usage_error "unknown option $argument; usage: ./dev demo [--installed] [--keep]" ;;
+    esac
+  done
+  if [ -n "$installed" ]; then demo_with_installed_programs "${keep[@]}"; else demo_from_source "${keep[@]}"; fi
+}
+
+demo_with_installed_programs() {
+  local client daemon
+  if ! client=$(PATH=$user_path command -v syzygy) || ! daemon=$(PATH=$user_path command -v syzygyd); then
+    printf '%s\n' "error: --installed needs both syzygy and syzygyd on PATH" "hint: run ./dev demo to build them from source." >&2
+    exit 1
+  fi
+  install_packages demo
+  exec demo/run "$client" "$daemon" "$@"
+}
+
+# Uses build/dev if it exists, because a small edit is quickly built there. Otherwise build/quick compiles in half the time.
+demo_from_source() {
+  local tree=dev
+  install_packages build
+  if [ ! -e build/dev/build.ninja ]; then
+    tree=quick
+    [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: about two minutes on two cores"
+  fi
+  start_build build_in_one_line $tree syzygy syzygyd
+  install_packages run demo
+  finish_build
+  exec demo/run "$PWD/build/$tree/client/cli/syzygy" "$PWD/build/$tree/daemon/syzygyd" "$@"
+}
+
+command_kill_loop() {
+  prepare_programs dev
+  in_venv -m tests.e2e.kill_loop "$@"
+}
+
+command_sim() {
+  install_packages build unit
+  build dev sim
+  if [ "${1:-}" = --long ]; then
+    set -- --rounds 10000000 --state build/simulation.state --jobs "$jobs" "${@:2}"
+  fi
+  GLIBC_TUNABLES=glibc.malloc.tcache_count=1000 build/dev/tests/sim/sim "$@"
+}
+
+command_bench() {
+  install_packages build run unit bench demo
+  case ${1:-} in
+    store | engine)  # Google Benchmark programs, which measure a component without processes or network
+      build release "$1_bench"
+      exec "build/release/tests/bench/$1_bench" "${@:2}"
+      ;;
+  esac
+  build release syzygy syzygyd barrier_bench load_bench presence_bench stall_bench waiters_bench
+  exec python3 tests/bench/run.py build/release "$@"
+}
+
+command_compare() {
+  prepare_programs dev
+  in_venv -m tests.e2e.support.tools migration-tools
+  in_venv -m tests.compare.run
+}
+
+command_package() { make_packages "$@"; }
+
+command_build() {
+  case ${1:-dev} in
+    quick) install_packages build ;;
+    package) install_packages build package ;;
+    asan | tsan | gcc) install_packages build unit check ;;
+    *) install_packages build unit ;;
+  esac
+  build "${1:-dev}"
+}
+
+command_install() {
+  [[ ${1:-} != --prefix* ]] || exec env -C "$OLDPWD" "$PWD/packaging/install.sh" "$@"  # DIR may be relative
+  [ $# -gt 0 ] || set -- build unit
+  install_packages "$@"
+}
+
+command_version() {
+  [ $# -gt 0 ] || { sed -n 's/^project(syzygy VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt; return; }
+  [[ $1 =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || usage_error "invalid version; use the form X.Y.Z, such as 1.2.3"
+  sed -i "s/^\(project(syzygy VERSION \)[0-9.]*/\1$1/" CMakeLists.txt
+  sed -i "s/^__version__ = .*/__version__ = \"$1\"/" client/python/syzygy_client/__init__.py
+  grep -rlE 'syzygy:[0-9]' deploy | xargs sed -i "s/\bsyzygy:[0-9][0-9.]*/syzygy:$1/"
+  sed -i -E "s/^(version|appVersion): .*/\1: $1/" deploy/helm/syzygy/Chart.yaml deploy/helm/syzygyd/Chart.yaml
+  sed -i -E "s/\b(syzygyd?|syzygy_cli)([-_])[0-9]+\.[0-9]+\.[0-9]+([-_])/\1\2$1\3/g" README.md docs/install.md
+}

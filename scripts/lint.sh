@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# The formatters and linters: ./dev format, and the checks that read the sources without running them. Sourced by ./dev.
+
+clang_format() {
+  find src client daemon tests \( -name '*.h' -o -name '*.cpp' \) -print0 | xargs -0 -P "$jobs" -n 64 clang-format-19 "$@"
+}
+
+command_format() {
+  install_packages format
+  clang_format -i
+  in_venv -m ruff format
+}
+
+check_format() {
+  install_packages format
+  clang_format --dry-run --Werror
+  in_venv -m ruff format --check
+}
+
+# The types of the Python client are checked by its test, e2e_django_package.
+check_scripts() {
+  install_packages format
+  in_venv -m ruff check
+  in_venv -m mypy --strict --cache-dir build/mypy packaging cmake
+  # The files in scripts/ share variables, so they are read as the one script that runs.
+  cat dev scripts/*.sh | sed '/^# shellcheck shell=/d' >build/dev.sh
+  build/venv/bin/shellcheck --severity warning build/dev.sh .ci/run demo/run packaging/*.sh packaging/deb/{post,pre}* deploy/helm/syzygy/files/*
+  # So do the dashboard's files.
+  local dashboard=src/transport/http/dashboard job
+  for job in $(sed -n 's/^foreach(job \(.*\))/\1/p' src/transport/http/CMakeLists.txt); do cat "$dashboard/$job.js"; done >build/dashboard.js
+  PATH=$PWD/build/venv/bin:$PATH npx --yes --silent oxlint@1.99.0 --config $dashboard/.oxlintrc.json --deny-warnings --no-ignore build/dashboard.js
+}
+
+# run_tidy SCRIPT: runs a script of cmake/ on the tree `tidy`, of which only the generated headers are built.
+run_tidy() {
+  install_packages build unit tidy
+  build tidy generated
+  python3 -B "cmake/$1" build/tidy "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/tidy"
+}
+
+check_tidy() {
+  run_tidy tidy.py
+  run_tidy tidy_tests.py
+}
+
+check_tidy_changed() { run_tidy tidy_changes.py; }
+
+# The analyzer follows paths only in the file that it is given, so it reads each file by itself. It cannot follow Asio's coroutines (post.cpp).
+check_analyzer() {
+  local enabled='-*,clang-analyzer-*,-clang-analyzer-optin.core.EnumCastOutOfRange,-clang-analyzer-optin.performance.Padding'
+  install_packages build unit tidy
+  build dev
+  find src client daemon -name '*.cpp' -not -path '*/example/*' -not -path src/notify/post.cpp -print0 |
+    xargs -0 -P "$jobs" -n 4 clang-tidy-19 -p build/dev --quiet --warnings-as-errors='*' --checks="$enabled" 2>/dev/null
+}
