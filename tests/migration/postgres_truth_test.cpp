@@ -242,7 +242,7 @@ TEST(PostgresTruth, ANewEnumValueIsUsedOnlyAfterItsTransaction) {
   };
   PostgresServer::shared().sql(database(), "CREATE TYPE colour AS ENUM ('red'); CREATE TABLE paint (c colour)");
   const char* used = "ALTER TYPE colour ADD VALUE 'blue'; INSERT INTO paint VALUES ('blue')";
-  EXPECT_EQ(claimed(used), "ENUM_VALUE_IN_USE");
+  EXPECT_EQ(claimed(used), "");  // only the server knows the type of a literal
   EXPECT_THAT(refusal(used), HasSubstr("unsafe use of new value"));
   // What newer servers take is not refused for the sake of older ones.
   const char* of_new_type =

@@ -526,9 +526,7 @@ std::string mode(Dialect dialect, std::string text, bool marker = false) {
   it.script.no_transaction = marker;
   const auto mode = transaction_mode(dialect, it.script, it.statements, it.analyses);
   if (!mode) {
-    if (mode.error().reason != "ENUM_VALUE_IN_USE") {
-      EXPECT_THAT(mode.error().message, AllOf(HasSubstr("m/0004_x.sql:"), HasSubstr("-- syzygy:no-transaction")));
-    }
+    EXPECT_THAT(mode.error().message, AllOf(HasSubstr("m/0004_x.sql:"), HasSubstr("-- syzygy:no-transaction")));
     return mode.error().reason;
   }
   return mode->unwrap ? "unwrap" : mode->atomic ? "atomic" : "outside";
@@ -577,7 +575,7 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"ALTER TABLE t DETACH PARTITION p", "atomic"},
         Case{"ALTER TABLE t DETACH PARTITION p CONCURRENTLY", "NOT_IN_TRANSACTION"},
         Case{"ALTER TYPE e ADD VALUE 'x'", "atomic"},
-        Case{"ALTER TYPE e ADD VALUE 'x'; UPDATE t SET a = 'x'", "ENUM_VALUE_IN_USE"},
+        Case{"ALTER TYPE e ADD VALUE 'x'; UPDATE t SET a = 'x'", "atomic"},
         Case{"ALTER TYPE e ADD VALUE 'x'; UPDATE t SET a = 'y'", "atomic"},
         Case{"ALTER TYPE e ADD VALUE 'x'; ALTER TYPE e ADD VALUE 'y' AFTER 'x'", "atomic"},
         Case{"CREATE TYPE e AS ENUM (); ALTER TYPE e ADD VALUE 'x'; SELECT 'x'::e", "atomic"},

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
@@ -7,14 +8,21 @@
 namespace syzygy {
 namespace {
 
+bool begins_another_expression(const Lexeme& token) {
+  static constexpr auto kWords = std::to_array<std::string_view>({"AND", "ELSE", "OR", "THEN", "WHERE"});
+  return std::ranges::any_of(kWords, [&](std::string_view word) { return token.is(word); });
+}
+
 void check_enum_value_in_use(const Action& action, const Subject& subject, Report& report) {
   const auto& added = subject.enum_values;
   if (added.empty() || !subject.in_transaction || action.kind == ActionKind::kAddEnumValue ||
       &action != &subject.analyses[subject.index].actions.front())
     return;
   Lexer lexer(subject.dialect, subject.statement().text);
+  bool as_text = false;  // the current comparison has a cast to text, as in kind::text = 'new'
   while (const auto token = lexer.next_visible()) {
-    const auto value = string_value(*token);
+    as_text = (as_text && !begins_another_expression(*token)) || token->is("TEXT") || token->is("VARCHAR");
+    const auto value = as_text ? std::nullopt : string_value(*token);
     if (!value || std::ranges::find(added, *value) == added.end()) continue;
     report.add("uses the enum value '" + *value + "' in the transaction that adds it, which PostgreSQL refuses");
     return;
@@ -37,6 +45,8 @@ UPDATE orders SET feeling = 'fine' WHERE id = 1)sql",
                .refused_as = "55P04"}},
     .silent = {{.sql = R"sql(ALTER TYPE mood ADD VALUE 'fine';
 UPDATE orders SET feeling = 'ok' WHERE id = 1)sql"},
+               {.sql = R"sql(ALTER TYPE mood ADD VALUE 'fine';
+UPDATE orders SET note = NULL WHERE id = 1 AND feeling::text = 'fine')sql"},
                {.sql = R"sql(BEGIN;
 ALTER TYPE mood ADD VALUE 'fine';
 COMMIT;

@@ -1,11 +1,8 @@
 #include "migration/stage/transaction.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 #include <string>
 
-#include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/lexer.h"
 
@@ -15,41 +12,6 @@ namespace {
 bool ends_or_begins(const Action& action) {
   return action.kind == ActionKind::kBegin || action.kind == ActionKind::kCommit ||
          action.kind == ActionKind::kRollback;
-}
-
-// A value from ALTER TYPE ADD VALUE must be committed before use. PostgreSQL 17 allows it at once if the type is new in
-// the same transaction, so that case is left to the server.
-Result<void> check_enum_values(const Script& script, const std::vector<Statement>& statements,
-                               const std::vector<Analysis>& analyses) {
-  std::map<std::string, std::string> added;  // value -> where
-  std::set<std::string> types;               // created by this script
-  for (std::size_t i = 0; i < statements.size(); ++i) {
-    if (!added.empty()) {
-      Lexer lexer(Dialect::kPostgres, statements[i].text);
-      while (const auto token = lexer.next_visible()) {
-        const auto value = string_value(*token);
-        const auto found = value ? added.find(*value) : added.end();
-        const bool adds = std::ranges::any_of(
-            analyses[i].actions, [](const Action& action) { return action.kind == ActionKind::kAddEnumValue; });
-        if (found == added.end() || adds) continue;
-        return failure(ErrorCode::kFailedPrecondition, "ENUM_VALUE_IN_USE",
-                       at(script.path, statements[i].place) + ": uses the enum value '" + *value + "' that " +
-                           found->second +
-                           " adds; PostgreSQL does not allow a new value to be used in the transaction that adds it. "
-                           "Add it in a separate, earlier migration",
-                       {{"file", script.path}, {"line", std::to_string(statements[i].place.line)}});
-      }
-    }
-    for (const Action& action : analyses[i].actions) {
-      if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kType) {
-        types.insert(key_of(action.object));
-      }
-      if (action.kind == ActionKind::kAddEnumValue && !types.contains(key_of(action.object))) {
-        added.emplace(action.part, at(script.path, statements[i].place));
-      }
-    }
-  }
-  return {};
 }
 
 // A setting for the session, which means the same inside a transaction.
@@ -157,11 +119,6 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                               " is silently ignored by SQLite in a transaction; write " +
                                               std::string(kNoTransactionAdvice) +
                                               ", with BEGIN and COMMIT around the statements that must be atomic");
-    }
-  }
-  if (dialect == Dialect::kPostgres) {
-    if (auto checked = check_enum_values(script, statements, analyses); !checked) {
-      return std::unexpected(checked.error());
     }
   }
   return TransactionMode{true, wrapped, wrapped ? begin : 0};

@@ -31,7 +31,7 @@ struct TransactionMode {
 Result<void> check_backfill(Dialect dialect, const Script& script, const std::vector<Statement>& statements);
 
 // Errors (kFailedPrecondition, metadata "file", "line"): reason TRANSACTION_CONTROL, NOT_IN_TRANSACTION,
-// ENUM_VALUE_IN_USE, FREES_LOCKS, BACKFILL_REFUSED.
+// FREES_LOCKS, BACKFILL_REFUSED.
 Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
                                          const std::vector<Statement>& statements,
                                          const std::vector<Analysis>& analyses);
