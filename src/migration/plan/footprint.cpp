@@ -5,6 +5,7 @@
 #include <unordered_set>
 
 #include "migration/sql/lexer.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy {
 namespace {
@@ -72,6 +73,13 @@ std::string why_opaque(const Action& action) {
   }
 }
 
+// Whether the action creates or drops a trigger or function that split adds temporarily, or drops such a constraint.
+bool is_on_split_helper(const Action& action) {
+  if (action.kind == ActionKind::kDropConstraint) return is_split_helper(action.part);
+  return (action.object.kind == ObjectKind::kTrigger || action.object.kind == ObjectKind::kFunction) &&
+         action.kind != ActionKind::kOpaque && is_split_helper(action.object.name);
+}
+
 class Tracks {
  public:
   explicit Tracks(const Schema& before) : before_(before) {}
@@ -95,6 +103,28 @@ class Tracks {
       } else if (reads) {
         need_all(name);
       }
+    }
+  }
+
+  // A statement that split wrote. `block` is its text if it is a DO block, and otherwise empty.
+  void follow_split(const Analysis& analysis, std::string_view block) {
+    named_.reset();
+    for (const Action& action : analysis.actions) follow_split(action);
+    for (const ObjectName& name : analysis.names) {
+      const auto acts_on_it = [&](const Action& action) {
+        return action.object == name || action.on == name || action.other == name;
+      };
+      if (is_routine_or_type(name.kind)) {
+        need(kOther, name);
+      } else if (!is_of_catalogue(name) && std::ranges::none_of(analysis.actions, acts_on_it)) {
+        need_all(name);
+      }
+    }
+    if (block.empty()) return;
+    const CatalogLookups lookups = lookups_of(block);
+    for (const ObjectName& relation : lookups.relations) {
+      need(kItself, relation);
+      for (const std::string& column : lookups.columns) need_column(relation, column);
     }
   }
 
@@ -194,6 +224,30 @@ class Tracks {
   // The columns of INCLUDE, of a column privilege, or of a new column's CHECK.
   void need_parts(const ObjectName& table, const Action& action) {
     for (const Action& part : action.parts) need_columns(table, part.columns);
+  }
+
+  void follow_split(const Action& action) {
+    const ObjectName& object = action.object;
+    if (is_on_split_helper(action)) {
+      if (object.kind == ObjectKind::kFunction) return change(kOther, object);
+      const bool is_trigger = object.kind == ObjectKind::kTrigger;
+      need(kItself, is_trigger ? action.on : object);
+      return change(kPart, is_trigger ? action.on : object, is_trigger ? object.name : action.part);
+    }
+    const bool is_known_code = action.detail == ActionDetail::kDynamicSql ||
+                               action.detail == ActionDetail::kCallsFunction ||
+                               action.detail == ActionDetail::kTogglesTriggers;
+    if (is_known_code || action.kind == ActionKind::kSession || action.kind == ActionKind::kMaintenance ||
+        action.kind == ActionKind::kAlterOther) {
+      return need(is_routine_or_type(object.kind) ? kOther : kItself, object);
+    }
+    if (action.kind != ActionKind::kUpdate) return follow(action);
+    need(kItself, object);
+    need(kTriggers, object);
+    for (const std::string& column : action.columns) change(kColumn, object, column);
+    for (const std::string& column : action.computed_from) {
+      if (!column.empty()) need_values(object, column);
+    }
   }
 
   void refer(const ObjectName& table) {
@@ -462,6 +516,23 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
       } else {
         tracks.need_all(word);
       }
+    }
+  }
+  return std::move(tracks.footprint);
+}
+
+Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
+                            const std::vector<Analysis>& analyses, const Schema& before) {
+  if (dialect != Dialect::kPostgres) return footprint_of(dialect, statements, analyses, before);
+  Tracks tracks(before);
+  for (std::size_t i = 0; i < analyses.size(); ++i) {
+    const std::string& text = statements[i].text;
+    if (is_split_block(text)) {
+      tracks.follow_split(analyses[i], text);
+    } else if (std::ranges::all_of(analyses[i].actions, is_on_split_helper)) {
+      tracks.follow_split(analyses[i], {});
+    } else {
+      tracks.follow(analyses[i], text);
     }
   }
   return std::move(tracks.footprint);

@@ -36,6 +36,12 @@ struct Footprint {
 Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before);
 
+// Like footprint_of(), but what split wrote touches only its table and the columns that it names: its guards only read
+// the catalog, its dynamic SQL copies a column's attributes, and its triggers keep a copy current whatever else runs.
+// That holds between migrations, but not between the parts of one split.
+Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
+                            const std::vector<Analysis>& analyses, const Schema& before);
+
 // A set of numbered footprints that can be searched for conflicts.
 class Footprints {
  public:

@@ -59,7 +59,9 @@ bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.
 // One direction of a migration, split into statements and analysed.
 struct Read : ReadStatements {
   TransactionMode mode;
-  Footprint footprint;
+  Footprint footprint;  // file_footprint_of(), which decides whether a plan is refused
+  // footprint_of(), which decides what a plan leaves out. That is part of its hash, so it stays as it was released.
+  Footprint wide_footprint;
   std::vector<Analysis> effects;  // with_bodies(), if it may have to wait for a backfill
 };
 
@@ -68,7 +70,7 @@ Result<Read> read_script(const PlanRequest& request, const Script& script) {
   auto statements = statements_of(dialect, script);
   if (!statements) return std::unexpected(statements.error());
   Read read{
-      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
+      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
   auto mode = transaction_mode(dialect, script, read.statements, read.analyses);
   if (!mode) return std::unexpected(mode.error());
@@ -417,7 +419,8 @@ class Planner {
     const std::vector<Analysis>& analyses = migration.schema.empty() ? classified(migration, read) : of_project;
     qualify(request_.dialect, read.analyses, schema_);
     if (request_.stage != PlanStage::kAll || may_wait_) {
-      read.footprint = footprint_of(request_.dialect, read.statements, named, schema_);
+      read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_);
+      read.wide_footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
     if (may_wait_) read.effects = with_bodies(request_.dialect, read.statements, named, schema_);
     // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
@@ -563,6 +566,7 @@ class Planner {
     std::map<StepId, const Pending*, IdOrder> reasons;
     std::vector<const Pending*> in_order;
     Footprints touched;
+    Footprints touched_widely;  // by Read::wide_footprint
   };
 
   struct Obstacle {
@@ -572,9 +576,9 @@ class Planner {
 
   // A deferred migration that this one depends on.
   static std::optional<Obstacle> obstacle_of(const Migration& migration, const Footprint& footprint,
-                                             const Blocked& blocked) {
+                                             const Blocked& blocked, const Footprints& touched) {
     if (!migration.depends) {
-      const auto tie = blocked.touched.find(footprint);
+      const auto tie = touched.find(footprint);
       if (!tie) return std::nullopt;
       const Pending* reason = blocked.reasons.at(blocked.in_order[tie->number]->migration->id);
       const bool direct = reason == blocked.in_order[tie->number];
@@ -652,13 +656,14 @@ class Planner {
     if (!may_wait_) return false;
     const Migration& migration = *pending.migration;
     auto dependency = dependents_.find(request_.dialect, migration, pending.read.statements, pending.read.effects);
-    if (const auto obstacle = dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_)) {
+    if (const auto obstacle =
+            dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_, waiting_.touched_widely)) {
       const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
       dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
     }
     if (!dependency) return false;
     waiting_.reasons.emplace(migration.id, &pending);
-    waiting_.touched.add(waiting_.in_order.size(), footprint);
+    waiting_.touched_widely.add(waiting_.in_order.size(), footprint);
     waiting_.in_order.push_back(&pending);
     result_.waiting.push_back({migration.id, pending.decision.stage, dependency->backfill, dependency->why});
     return true;
@@ -684,14 +689,18 @@ class Planner {
   Result<void> place(Pending& pending, std::span<const Pending> later, Blocked& blocked) {
     const Migration& migration = *pending.migration;
     const Footprint footprint = std::move(pending.read.footprint);
-    const auto obstacle = obstacle_of(migration, footprint, blocked);
+    const Footprint wide_footprint = std::move(pending.read.wide_footprint);
+    const bool is_empty = pending.decision.source == StageSource::kNoStatements;
+    const auto obstacle =
+        obstacle_of(migration, footprint, blocked, is_empty ? blocked.touched_widely : blocked.touched);
     const auto hold_back = [&](const Pending& by, std::string why) {
       blocked.reasons.emplace(migration.id, &by);
       blocked.touched.add(blocked.in_order.size(), footprint);
+      blocked.touched_widely.add(blocked.in_order.size(), wide_footprint);
       blocked.in_order.push_back(&pending);
       result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
     };
-    if (pending.decision.source == StageSource::kNoStatements) {
+    if (is_empty) {
       if (obstacle) {
         hold_back(*obstacle->pending, "has no statements, and depends on " + obstacle->pending->migration->id.value);
         return {};
@@ -714,7 +723,7 @@ class Planner {
                      {"depends_on", by.migration->id.value},
                      {"depends_on_file", by.migration->up.path}});
     }
-    if (waits_for_backfill(pending, footprint)) return {};
+    if (waits_for_backfill(pending, wide_footprint)) return {};
     if (auto closed = check_access(pending, false); !closed) return closed;
     PlannedStep& step = result_.steps.emplace_back(planned(migration, migration.id, Direction::kUp, migration.up,
                                                            std::move(pending.read), pending.decision, stage_));

@@ -5,5 +5,6 @@ syzygy_library(syzygy_migration_sql builtins.cpp clauses.cpp detail.cpp dialect.
   batched_statement.cpp references.cpp
   generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
   postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
-  postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp)
+  postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp
+  split_output.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)

@@ -46,6 +46,17 @@ void read_query(const JsonValue& node, Analysis& analysis) {
   }
 }
 
+// Action::computed_from of an UPDATE: the columns that it reads, and "" for another relation or an unknown function.
+std::vector<std::string> inputs_of_update(const JsonValue& update) {
+  std::set<std::string> columns;
+  update.walk([&](std::string_view key, const JsonValue& found) {
+    if (key == "RangeVar" || (key == "FuncCall" && !is_harmless_function(found))) columns.insert("");
+    if (key == "ColumnRef" && !list(found, "fields").empty()) columns.insert(string_of(list(found, "fields").back()));
+    return true;
+  });
+  return {columns.begin(), columns.end()};
+}
+
 template <ActionKind kind>
 void read_change(const JsonValue& node, Analysis& analysis) {
   analysis.actions.push_back(act(kind, relation(child(node, "relation"))));
@@ -70,6 +81,7 @@ void read_change(const JsonValue& node, Analysis& analysis) {
       (kind == ActionKind::kUpdate || kind == ActionKind::kDelete) && !node.contains("whereClause") && alone;
   if (kind != ActionKind::kInsert) change.filtered_by = filtered_by(node);
   if (kind == ActionKind::kUpdate) {
+    change.computed_from = inputs_of_update(node);
     change.fills_nulls = null_filled_by(node);
     for (const auto& target : list(node, "targetList")) {
       change.columns.push_back(text(child(target, "ResTarget"), "name"));
