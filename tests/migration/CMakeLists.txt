@@ -11,6 +11,8 @@ syzygy_test(migration_truth_test WHOLE LABELS servers LINK syzygy_migration_stag
 
 syzygy_test(migration_rules_test LINK syzygy_migration_rules SOURCES fingerprint_test.cpp rules_test.cpp)
 
+syzygy_test(migration_verdict_test LINK syzygy_migration_plan syzygy_migration_rules SOURCES verdict_test.cpp)
+
 syzygy_test(migration_context_test LINK syzygy_migration_rewrite SOURCES context_test.cpp)
 
 syzygy_test(migration_claims_test WHOLE LABELS servers LINK syzygy_migration_rules syzygy_test_support

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
@@ -10,12 +9,11 @@
 
 #include "base/escaping.h"
 #include "base/name.h"
-#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/verdict.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
 
@@ -104,28 +102,20 @@ bool is_pending(const Settings& settings, const BranchFiles& files, const Migrat
   return files.added.contains(name) || (migration.repeatable && files.changed.contains(name));
 }
 
-// Statements that break running code where they are, and for which split has a recipe.
-void find_breaking_changes(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
-                           std::vector<Problem>& problems) {
-  static constexpr auto kRules =
-      std::to_array<std::string_view>({"add-not-null-column", "default-dropped-at-once", "drop-not-null-column",
-                                       "rename-column", "rename-table", "set-not-null"});
-  LintOptions options;
-  options.dialect = dialect_of(settings);
-  options.stages = settings.stages;
-  options.assume_required = true;
-  options.fingerprints = false;
+std::string reason_of(const Objection& objection) {
+  if (objection.split_has_recipe) return "NEEDS_SPLIT";
+  return objection.answer == ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
+}
+
+void add_objections(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
+                    std::vector<Problem>& problems) {
   std::vector<bool> pending;
   pending.reserve(migrations.size());
   for (const Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
-  for (const Finding& finding : lint(migrations, pending, options).findings) {
-    if (finding.ignored_because || std::ranges::find(kRules, finding.rule->id) == kRules.end()) continue;
-    problems.push_back(
-        {"NEEDS_SPLIT", finding.file, std::to_string(finding.place.line),
-         shown(fmt::format("{}: {}. Run syzygy split {}{}, or, if no running code is affected, add above the "
-                           "statement: -- syzygy:ignore {} because REASON",
-                           at(finding.file, finding.place), finding.message, for_shell(finding.file),
-                           finding.rule->id.starts_with("rename") ? " --bridge-renames" : "", finding.rule->id))});
+  const ReleaseVerdict verdict =
+      judge_release(migrations, pending, {.dialect = dialect_of(settings), .stages = settings.stages});
+  for (const Objection& one : verdict.objections) {
+    problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), describe(one)});
   }
 }
 
@@ -256,7 +246,7 @@ int run_command(const Context& context, const CheckArgs& args) {
   const auto migrations = read_listing(*listing, source_options(settings));
   if (migrations) {
     if (make_plans(settings, *migrations, *files, verdict)) {
-      find_breaking_changes(settings, *migrations, *files, verdict.problems);
+      add_objections(settings, *migrations, *files, verdict.problems);
     }
   } else {
     verdict.problems.push_back(problem_of(migrations.error()));

@@ -21,6 +21,7 @@
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "client/cli/run/release_verdict.h"
 #include "client/cli/run/usage_veto.h"
 
 namespace syzygy::cli {
@@ -71,6 +72,11 @@ class NativeRunner : public Runner {
         !current && current.error().reason == "PLAN_AMBIGUOUS" && current.error().metadata.contains("depends_on");
     needed_first_ = ambiguous ? current.error().metadata.at("depends_on") : "";
     if (!current) return std::unexpected(current.error());
+    if (!admitted_) {
+      auto admitted = admit_release(context_, migrations_.directory(), current->plan);
+      if (!admitted) return std::unexpected(admitted.error());
+      admitted_ = true;
+    }
     if (auto watched = veto_.watch(current->plan.steps, current->snapshot); !watched) {
       return std::unexpected(watched.error());
     }
@@ -458,7 +464,8 @@ class NativeRunner : public Runner {
   std::string deferred_;  // see deferred_text()
   bool fenced_ = true;
   bool first_deployment_ = false;
-  StepId last_unknown_;  // the last step read whose stage is unknown
+  bool admitted_ = false;  // by admit_release()
+  StepId last_unknown_;    // the last step read whose stage is unknown
   std::optional<Error> barred_;
   std::vector<PlannedStep> steps_;
   std::string needed_first_;
@@ -549,6 +556,7 @@ int run_command(const Context& context, const MigrateArgs& args) {
   if (args.plan_only) {
     auto current = opened->look();
     if (!current) return fail(context, plan_exit_code(current.error()), current.error());
+    preview_release(context, opened->directory(), current->plan);
     return show_plan(context, opened->describe(), current->plan);
   }
   if (args.break_glass || s.local) return run_direct(context, *opened, args);

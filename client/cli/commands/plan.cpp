@@ -11,6 +11,7 @@
 #include "client/cli/lint/git.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/release_verdict.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
 #include "migration/source/formats.h"
@@ -153,6 +154,7 @@ int run_command(const Context& context, const PlanArgs& args) {
     if (!opened) return refuse(context, opened.error());
     auto current = opened->look();
     if (!current) return refuse(context, current.error());
+    preview_release(context, opened->directory(), current->plan);
     const int code = show_plan(context, opened->describe(), current->plan);
     if (settings.target.empty() && settings.output == "text" && !current->plan.steps.empty()) {
       context.reporter.say("the plan hash needs --target, the name that the clusters share");
@@ -185,6 +187,7 @@ int run_command(const Context& context, const PlanArgs& args) {
     plan.error().message = in_words_of(format, plan.error().message);
     return refuse(context, plan.error());
   }
+  if (!args.since.empty()) preview_release(context, *migrations, *plan);
   const std::string where = !args.since.empty()           ? "migrations added since " + args.since
                             : !settings.revert_to.empty() ? "as if all were applied (no --database)"
                                                           : "as on an empty database (no --database)";

@@ -13,6 +13,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/driver.h"
+#include "client/cli/run/release_verdict.h"
 #include "migration/plan/stage_order.h"
 
 namespace syzygy::cli {
@@ -246,6 +247,7 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
 
 int run_direct(const Context& context, Migrations& migrations, const MigrateArgs& args) {
   const CommandFlags flags = command_flags(context.settings);
+  bool is_first_plan = true;
   return run_direct(context, migrations, args, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
     auto plan = migrations.plan(snapshot, flags);
     if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot)) {
@@ -253,6 +255,10 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
     }
     if (!plan) return plan;
     if (auto ordered = check_stage_order(*plan, flags); !ordered) return std::unexpected(ordered.error());
+    if (!std::exchange(is_first_plan, false)) return plan;
+    if (auto admitted = admit_release(context, migrations.directory(), *plan); !admitted) {
+      return std::unexpected(admitted.error());
+    }
     return plan;
   });
 }

@@ -19,16 +19,27 @@ bool another_takes_its_name(const Action& dropped, const Subject& subject) {
   });
 }
 
+// Whether new code may omit the column before this migration runs; nullopt if that is not known.
+std::optional<bool> was_omittable(const Action& dropped, const Subject& subject) {
+  const KnownColumn* column = subject.schema.column(dropped.object, dropped.part);
+  if (subject.done.find(ActionKind::kDropDefault, dropped.object, dropped.part) != nullptr) return true;
+  if (column != nullptr && subject.schema.is_this_migration(column->nullable_since)) return column->has_default;
+  return subject.schema.is_omittable(dropped.object, dropped.part);
+}
+
 void check_drop_not_null_column(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kDropColumn) return;
-  const std::optional<bool> omittable = subject.schema.is_omittable(action.object, action.part);
+  const std::optional<bool> omittable = was_omittable(action, subject);
   if (omittable.value_or(!subject.assume_required)) return;
   if (another_takes_its_name(action, subject)) return;
-  report.add("drops " + part_of(action) + (omittable ? ", which is" : ", which no migration defines and so may be") +
-                 " NOT NULL without a default: new code's inserts fail until this migration has run",
-             "pre_deploy:  ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
-                 " DROP NOT NULL;\npost_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " +
-                 sql_name(action.part) + ";");
+  report.add({.message = "drops " + part_of(action) +
+                         (omittable ? ", which is" : ", which no migration defines and so may be") +
+                         " NOT NULL without a default: new code's inserts fail until this migration has run",
+              .safe = "pre_deploy:  ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
+                      " DROP NOT NULL;\npost_deploy: ALTER TABLE " + sql_name(action.object) + " DROP COLUMN " +
+                      sql_name(action.part) + ";",
+              .assumed = !omittable,
+              .holds_after = [table = action.object](const Schema& after) { return !after.was_dropped(table); }});
 }
 
 }  // namespace

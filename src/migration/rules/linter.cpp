@@ -16,11 +16,13 @@
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
 #include "migration/sql/clauses.h"
+#include "migration/sql/deduplication.h"
 #include "migration/sql/hidden_characters.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/place_counter.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/script_analysis.h"
+#include "migration/sql/split_output.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/transaction.h"
 
@@ -68,14 +70,29 @@ struct Knowledge {
     directory.assume_anything();
     if (database) database->assume_anything();
   }
-  // The effects of the statements.
-  std::vector<Analysis> read(Dialect dialect, const std::vector<Statement>& statements, std::string_view own) const {
-    std::vector<Analysis> analyses = analyze_statements(dialect, statements);
+  // The effects of the statements. Removes those that LintOptions::deduplicate skips.
+  std::vector<Analysis> read(const LintOptions& options, std::vector<Statement>& statements,
+                             std::string_view own) const {
+    const Dialect dialect = options.dialect;
+    std::vector<Analysis> analyses;
+    if (options.deduplicate) {
+      ReadStatements kept =
+          read_statements(dialect, std::move(statements), [&] { return options.quit.stop_requested(); });
+      statements = std::move(kept.statements);
+      analyses = std::move(kept.analyses);
+    } else {
+      analyses = analyze_statements(dialect, statements);
+    }
     if (sqlite != nullptr) analyses = sqlite->effect(statements, std::move(analyses));
     qualify(dialect, analyses, directory, own);
     return analyses;
   }
 };
+
+// A block that split wrote guards its own steps, which the rules would misjudge one by one.
+bool applies_to_split_blocks(const Rule& rule) {
+  return rule.severity == Severity::kNote || rule.group == HazardGroup::kCannotWork || &rule == &kLateSwap;
+}
 
 // The state for linting one migration.
 class File {
@@ -90,7 +107,8 @@ class File {
         rules_(rules),
         severities_(severities) {}
 
-  void lint(std::size_t plan, bool others_have_down) {
+  // `position` is the migration's index in the directory.
+  void lint(std::size_t position, std::size_t plan, bool others_have_down) {
     const Script& script = migration_.up;
     auto split = statements_of(options_.dialect, script);
     if (auto batched = split ? check_backfill(options_.dialect, script, *split) : Result<void>{}; !batched) {
@@ -106,7 +124,8 @@ class File {
     }
     if (migration_.repeatable) known_.directory.assume_anything();  // an earlier version may have created anything
     statements_ = std::move(*split);
-    analyses_ = known_.read(options_.dialect, statements_, migration_.schema);
+    analyses_ = known_.read(options_, statements_, migration_.schema);
+    if (options_.quit.stop_requested()) return;
     report_.statements += statements_.size();
     read_ignores();
 
@@ -134,6 +153,7 @@ class File {
       for (; begun <= index; ++begun) {
         if (begun > 0) note_enum_values(analyses_[begun - 1], subject);
         done.note(analyses_[begun]);
+        in_split_block_ = is_split_block(statements_[begun].text);
         if (!subject.in_transaction) end_transaction(subject);  // each statement is one
       }
       subject.index = index;
@@ -144,7 +164,9 @@ class File {
       return classify(analyses_, as_written, options_.stages.new_constraint, known_.directory, seen);
     };
     classified_ = classify_with(known_.database ? Witness() : witness);
-    const std::optional<Stage> stage = decide();
+    report_.decisions[position] =
+        decide_stage(migration_, script, statements_, analyses_, classified_, options_.stages);
+    const std::optional<Stage> stage = decide(report_.decisions[position]);
     report_.stages.push_back(stage);
     if (known_.database) {
       known_.database->begin_migration(plan, stage);
@@ -285,9 +307,9 @@ class File {
   }
 
   // An unused ignore would hide the next finding at its location. Skipped with a catalog, which can suppress findings
-  // that another database would have.
+  // that another database would have, and for what split wrote, since it cannot know which files are linted together.
   void tell_unused_ignores() {
-    if (options_.catalogue != nullptr) return;
+    if (options_.catalogue != nullptr || origin_of(options_.dialect, migration_.up.text) != FileOrigin::kAuthor) return;
     const auto tell_of = [&](const std::vector<Ignore>& ignores) {
       for (const Ignore& ignore : ignores) {
         for (std::size_t i = 0; i < ignore.rules.size(); ++i) {
@@ -298,13 +320,13 @@ class File {
         }
       }
     };
-    for (const auto& ignores : ignores_) tell_of(ignores);
+    for (std::size_t i = 0; i < ignores_.size(); ++i) {
+      if (i == statements_.size() || !is_split_block(statements_[i].text)) tell_of(ignores_[i]);
+    }
     tell_of(file_ignores_);
   }
 
-  std::optional<Stage> decide() {
-    StageDecision decision =
-        decide_stage(migration_, migration_.up, statements_, analyses_, classified_, options_.stages);
+  std::optional<Stage> decide(StageDecision decision) {
     const bool old = decision.source == StageSource::kBeforeStages;
     if (old) {  // infer the stage anyway, but do not report an ambiguity
       StageRules rules = options_.stages;
@@ -383,10 +405,13 @@ class File {
     subject.in_body = in_body;
     const auto take = [&](const Rule& rule, const Action& of) {
       if (found_.empty()) return;
-      for (Report::Entry& entry : found_.take())
+      for (Report::Entry& entry : found_.take()) {
+        entry.assumed = entry.assumed || in_body;  // the call may not reach that statement
         pending_findings_.push_back({&rule, std::move(entry), &of, subject.index});
+      }
     };
     for (const Rule* rule : rules_) {
+      if (in_split_block_ && !applies_to_split_blocks(*rule)) continue;
       if (rule->group == HazardGroup::kBreaksOldCode && survives && !rule->despite_stage) continue;
       if (rule->group == HazardGroup::kBreaksNewCode && said.restored) continue;
       if (rule->tables != Tables::kAny && is_new) continue;
@@ -454,8 +479,9 @@ class File {
     const bool after = stage == Stage::kPostDeploy && !options_.one_phase;
     const auto holds = [&](When when) { return when == When::kAlways || after == (when == When::kAfterDeployment); };
     for (PendingFinding& pending : pending_findings_) {
-      if (holds(pending.rule->when) && holds(pending.entry.when))
-        take(*pending.rule, pending.entry, *pending.action, pending.statement);
+      if (!holds(pending.rule->when) || !holds(pending.entry.when)) continue;
+      if (pending.entry.holds_after && !pending.entry.holds_after(schema_)) continue;
+      take(*pending.rule, pending.entry, *pending.action, pending.statement);
     }
   }
 
@@ -467,6 +493,8 @@ class File {
               : "Rebuild the table in a separate migration, once no old code is running: -- syzygy:stage post_deploy";
     }
     Finding finding = make(rule, entry.message, entry.safe);
+    finding.assumed = entry.assumed;
+    finding.holds_after = std::move(entry.holds_after);
     const std::size_t offset =
         action.kind == ActionKind::kUnknown ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     set_place(finding, index, std::min(offset, statements_[index].text.size()));
@@ -560,6 +588,7 @@ class File {
   std::map<std::string, int> repeats_;
   bool stays_utc_ = false;               // by a SET without LOCAL
   bool row_security_stays_off_ = false;  // likewise
+  bool in_split_block_ = false;          // of the current statement
   Report found_;
   struct PendingFinding {
     const Rule* rule;
@@ -575,11 +604,11 @@ class File {
 
 // Applies an unselected migration to the known schema.
 void replay(const Migration& migration, const LintOptions& options, Knowledge& known) {
-  const auto statements = statements_of(options.dialect, migration.up);
+  auto statements = statements_of(options.dialect, migration.up);
   known.directory.begin_migration();
   if (known.database) known.database->begin_migration();
   if (!statements) return known.assume_anything();
-  for (const Analysis& analysis : known.read(options.dialect, *statements, migration.schema)) {
+  for (const Analysis& analysis : known.read(options, *statements, migration.schema)) {
     known.directory.apply(analysis);
     if (known.database && options.catalogue == nullptr)
       known.database->apply(analysis);  // the catalog has them already
@@ -645,13 +674,17 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   }
   const bool others_have_down =
       std::ranges::any_of(migrations, [](const Migration& migration) { return migration.down.has_value(); });
-  for (std::size_t i = 0; i < migrations.size(); ++i) {
+  for (std::size_t i = 0; i < migrations.size() && !options.quit.stop_requested(); ++i) {
     if (!selected[i]) {
       replay(migrations[i], options, known);
       continue;
     }
     ++report.migrations;
-    File(migrations[i], options, known, report, rules, severities).lint(options.one_plan ? 1 : 0, others_have_down);
+    File(migrations[i], options, known, report, rules, severities).lint(i, options.one_plan ? 1 : 0, others_have_down);
+  }
+  if (options.one_plan) {
+    std::erase_if(report.findings,
+                  [&](const Finding& one) { return one.holds_after && !one.holds_after(known.of_rules()); });
   }
   if (options.dialect == Dialect::kPostgres && options.catalogue == nullptr) {
     if (!options.server_known) {

@@ -6,9 +6,11 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,8 +32,10 @@ struct LintOptions {
   bool quality = false;          // enable the quality group
   bool unseen = false;           // the directory has other migrations that could not be read
   bool fingerprints = true;      // false skips computing them
+  bool deduplicate = false;      // skips repetitions of a data statement (deduplication.h)
   std::map<std::string, Severity> severities;  // by rule id
   const Schema* catalogue = nullptr;           // the database, before the first selected migration
+  std::stop_token quit;                        // once it is requested, the report is incomplete
 };
 
 struct Finding {
@@ -45,8 +49,10 @@ struct Finding {
   std::size_t line_column = 1;  // the column at which `line` begins
   std::string message;
   std::string safe;
-  std::string fingerprint;                     // for baselines; see fingerprint.h
-  std::optional<std::string> ignored_because;  // suppressed in the file, with this reason
+  std::string fingerprint;                         // for baselines; see fingerprint.h
+  std::optional<std::string> ignored_because;      // suppressed in the file, with this reason
+  bool assumed = false;                            // see Report::Entry
+  std::function<bool(const Schema&)> holds_after;  // likewise
 };
 
 struct LintReport {
@@ -54,6 +60,7 @@ struct LintReport {
   std::vector<std::string> assumptions;      // made without a connection; one sentence each
   std::size_t migrations = 0;                // that were linted
   std::vector<std::optional<Stage>> stages;  // of those, as in `plan`; nullopt if ambiguous
+  std::map<std::size_t, StageDecision> decisions;  // of the readable ones, by index in the directory
   std::size_t statements = 0;
   std::size_t inferred_post_deploy = 0;  // migrations whose inferred stage is post_deploy
   std::shared_ptr<void> knowledge;       // slow to free; a process that is about to exit may leak the report

@@ -51,6 +51,16 @@ std::optional<Given::Giver> Given::next(std::size_t statement, const ObjectName&
   return first;
 }
 
+bool Subject::any_nearby(const std::function<bool(const Action&, const Statement&)>& matches) const {
+  constexpr std::size_t kNearbyMax = 100;  // statements in each direction
+  for (std::size_t i = index - std::min(index, kNearbyMax); i < std::min(analyses.size(), index + kNearbyMax); ++i) {
+    for (const Action& action : analyses[i].actions) {
+      if (matches(action, statements[i])) return true;
+    }
+  }
+  return false;
+}
+
 bool is_recreated_later(const ObjectName& object, const Subject& subject) {
   return subject.in_transaction && subject.given.next(subject.index, object).has_value();
 }

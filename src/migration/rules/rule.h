@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -159,6 +160,8 @@ struct Subject {
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }
+  // Whether an action of the migration matches. In a long file, only the statements near this one are searched.
+  [[nodiscard]] bool any_nearby(const std::function<bool(const Action&, const Statement&)>& matches) const;
 };
 
 // A check's findings, in order.
@@ -166,9 +169,13 @@ class Report {
  public:
   struct Entry {
     std::string message;
-    std::string safe;  // the safe form with this statement's names; empty: the rule's
+    std::string safe = {};  // the safe form with this statement's names; empty: the rule's
     When when = When::kAlways;
+    bool assumed = false;  // it rests on a guess, so it must not stop a release
+    // Withdraws the finding if it returns false for the schema after the migration, or after the whole plan.
+    std::function<bool(const Schema&)> holds_after = {};
   };
+  void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is
   // part of the finding's fingerprint; see fingerprint.h before rewording it.
   void add(std::string message, std::string safe = {}, When when = When::kAlways) {

@@ -6,6 +6,7 @@
 namespace syzygy {
 
 extern const Rule kAddNotNullColumn;
+extern const Rule kChangeType;
 extern const Rule kDefaultDroppedAtOnce;
 extern const Rule kDomainConstraint;
 extern const Rule kDropColumn;
@@ -32,7 +33,13 @@ extern const Rule kRowSecurity;
 extern const Rule kSetNotNull;
 extern const Rule kViewLosesGrants;
 extern const Rule kDropNotNullColumn;
+extern const Rule kLateAddition;
+extern const Rule kLateSwap;
+extern const Rule kLateTypeChange;
+extern const Rule kLateUniqueDrop;
 extern const Rule kLoosenConstraint;
+extern const Rule kStaleCopy;
+extern const Rule kStaleFill;
 extern const Rule kAttachPartition;
 extern const Rule kCheckScan;
 extern const Rule kCluster;

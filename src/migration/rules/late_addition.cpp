@@ -1,0 +1,77 @@
+#include "migration/rules/messages.h"
+#include "migration/rules/rules.h"
+
+namespace syzygy {
+namespace {
+
+constexpr const char* kLackedUntilThen = " after the deployment, so new code lacks it until then";
+
+void check_late_column(const Action& action, const Subject& subject, Report& report) {
+  if (action.object.kind != ObjectKind::kTable || subject.schema.column(action.object, action.part) != nullptr) return;
+  if (subject.done.find(ActionKind::kDropColumn, action.object, action.part) != nullptr) return;
+  report.add({.message = "adds " + part_of(action) + kLackedUntilThen,
+              .assumed = action.if_exists && subject.schema.table(action.object) == nullptr,
+              .holds_after = [table = action.object, column = action.part](const Schema& after) {
+                return after.column(table, column) != nullptr;
+              }});
+}
+
+void check_late_relation(const Action& action, const Subject& subject, Report& report) {
+  const ObjectName& relation = action.object;
+  const bool is_named_by_code = relation.kind == ObjectKind::kView || relation.kind == ObjectKind::kMaterializedView ||
+                                (relation.kind == ObjectKind::kTable && action.detail != ActionDetail::kPartitionOf);
+  if (!is_named_by_code || action.temporary || subject.schema.exists(relation)) return;
+  if (subject.schema.was_dropped(relation) || subject.done.find(ActionKind::kDrop, relation, "") != nullptr) return;
+  // Only the copy of a dropped table is inferred as post-deploy, and a copy may be a backup that no code uses.
+  const bool may_be_backup =
+      relation.kind == ObjectKind::kTable && (!subject.script.stage || action.detail == ActionDetail::kAsQuery);
+  report.add({.message = "creates " + describe(relation) + kLackedUntilThen,
+              .assumed = may_be_backup,
+              .holds_after = [relation](const Schema& after) { return after.exists(relation); }});
+}
+
+void check_late_nullability(const Action& action, const Subject& subject, Report& report) {
+  const KnownColumn* known = subject.schema.column(action.object, action.part);
+  if (known == nullptr || !known->not_null) return;
+  report.add({.message = "drops NOT NULL from " + part_of(action) +
+                         " after the deployment, so new code cannot write NULL until then",
+              .holds_after = [table = action.object, name = action.part](const Schema& after) {
+                const KnownColumn* column = after.column(table, name);
+                return column != nullptr && !column->not_null;
+              }});
+}
+
+void check_late_addition(const Action& action, const Subject& subject, Report& report) {
+  if (action.kind == ActionKind::kAddColumn) check_late_column(action, subject, report);
+  if (action.kind == ActionKind::kCreate) check_late_relation(action, subject, report);
+  if (action.kind == ActionKind::kDropNotNull) check_late_nullability(action, subject, report);
+  if (action.kind == ActionKind::kAddEnumValue) {
+    report.add("adds value " + action.part + " to " + describe(action.object) + kLackedUntilThen);
+  }
+}
+
+}  // namespace
+
+const Rule kLateAddition{
+    .id = "late-addition",
+    .title = "Something that new code uses is added after the deployment",
+    .group = HazardGroup::kBreaksNewCode,
+    .severity = Severity::kWarning,
+    .when = When::kAfterDeployment,
+    .sqlite = true,
+    .triggers =
+        "A post-deploy migration adds a table, view, column or enum value that remains afterwards, or makes a column "
+        "nullable.",
+    .why = "New code is already running, and its statements that need the change fail until this migration has run.",
+    .safe = R"sql(-- pre_deploy, in a separate migration
+ALTER TABLE orders ADD COLUMN channel text;)sql",
+    .fires = {{.sql = R"sql(-- syzygy:stage post_deploy
+ALTER TABLE orders ADD COLUMN channel text)sql",
+               .seen = "UPDATE orders SET channel = 'web'"}},
+    .silent = {{.sql = "ALTER TABLE orders ADD COLUMN channel text"}, {.sql = R"sql(-- syzygy:stage post_deploy
+CREATE TABLE work (id bigint);
+DROP TABLE work)sql"}},
+    .check = check_late_addition,
+};
+
+}  // namespace syzygy

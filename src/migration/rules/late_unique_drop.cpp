@@ -1,0 +1,86 @@
+#include <algorithm>
+#include <optional>
+
+#include "migration/rules/messages.h"
+#include "migration/rules/rules.h"
+
+namespace syzygy {
+namespace {
+
+bool is_unique_key(const KnownConstraint& constraint) {
+  return constraint.kind == ConstraintKind::kUnique || constraint.kind == ConstraintKind::kPrimaryKey;
+}
+
+// The unique index that the action drops, by itself or with its constraint.
+std::optional<KnownIndex> dropped_unique_index(const Action& action, const Schema& schema) {
+  if (drops(action, ObjectKind::kIndex)) {
+    const KnownIndex* index = schema.index(action.object);
+    return index != nullptr && index->unique ? std::optional(*index) : std::nullopt;
+  }
+  const KnownConstraint* key =
+      action.kind == ActionKind::kDropConstraint ? schema.constraint(action.object, action.part) : nullptr;
+  if (key == nullptr || !is_unique_key(*key)) return std::nullopt;
+  return KnownIndex{.table = action.object, .columns = key->columns, .unique = true};
+}
+
+// Whether another key of the table rejects every duplicate that `dropped` did.
+bool has_key_as_strict(const Schema& schema, const KnownTable& table, const KnownIndex& dropped) {
+  const auto is_subset = [&](const std::vector<std::string>& columns) {
+    return std::ranges::all_of(columns, [&](const auto& one) { return std::ranges::count(dropped.columns, one) > 0; });
+  };
+  for (const auto& [name, constraint] : table.constraints) {
+    if (is_unique_key(constraint) && is_subset(constraint.columns)) return true;
+  }
+  for (const auto& [column, indexes] : table.indexed) {
+    for (const std::string& key : indexes.keys) {
+      const KnownIndex* index = schema.index({ObjectKind::kIndex, table.name.schema, key.substr(key.find('\n') + 1)});
+      if (index == nullptr || !index->unique || !is_subset(index->columns)) continue;
+      if (index->computed_from.empty()) return true;
+      if (index->computed_from == dropped.computed_from && index->check == dropped.check) return true;
+    }
+  }
+  return false;
+}
+
+bool allows_new_duplicates(const Schema& after, const KnownIndex& dropped) {
+  const KnownTable* table = after.find_table(dropped.table);
+  if (table == nullptr || after.kind_of(dropped.table) != ObjectKind::kTable) return false;
+  const auto is_gone = [&](const std::string& column) {
+    return !column.empty() && table->whole && table->column(column) == nullptr;
+  };
+  return std::ranges::none_of(dropped.columns, is_gone) && std::ranges::none_of(dropped.computed_from, is_gone) &&
+         !has_key_as_strict(after, *table, dropped);
+}
+
+void check_late_unique_drop(const Action& action, const Subject& subject, Report& report) {
+  const auto dropped = dropped_unique_index(action, subject.schema);
+  if (!dropped) return;
+  report.add({.message = "drops the unique " + part_of(action, "constraint") +
+                         " after the deployment: until then, it rejects the duplicates that new code may write",
+              .holds_after = [index = *dropped](const Schema& after) { return allows_new_duplicates(after, index); }});
+}
+
+}  // namespace
+
+const Rule kLateUniqueDrop{
+    .id = "late-unique-drop",
+    .title = "A unique key is still enforced while new code runs",
+    .group = HazardGroup::kBreaksNewCode,
+    .severity = Severity::kWarning,
+    .when = When::kAfterDeployment,
+    .triggers =
+        "A unique index, UNIQUE constraint or primary key is dropped after the deployment, its columns remain, and no "
+        "other key makes them unique.",
+    .why =
+        "New code's duplicates fail until the drop. Before the deployment, the drop would break old code's ON "
+        "CONFLICT instead.",
+    .safe = "Drop it in an earlier release than the code that writes duplicates.",
+    .fires = {{.sql = "DROP INDEX orders_number", .seen = "INSERT INTO orders (id, number) VALUES (1001, 1)"}},
+    .silent = {{.sql = "DROP INDEX orders_note"},
+               {.sql = R"sql(DROP INDEX orders_number;
+ALTER TABLE orders DROP COLUMN number)sql"},
+               {.sql = "DROP INDEX orders_number", .before = "CREATE UNIQUE INDEX one_number ON orders (number)"}},
+    .check = check_late_unique_drop,
+};
+
+}  // namespace syzygy

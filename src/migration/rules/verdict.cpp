@@ -1,0 +1,241 @@
+#include "migration/rules/verdict.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <optional>
+#include <span>
+
+#include "base/escaping.h"
+#include "base/shell.h"
+#include "migration/rules/linter.h"
+#include "migration/rules/rules.h"
+#include "migration/sql/split_output.h"
+
+namespace syzygy {
+namespace {
+
+// What a rule's finding means for a release.
+struct Hazard {
+  const Rule* rule = nullptr;
+  std::string_view question = {};  // what only the author can know; empty if the statement breaks a release
+  std::string_view instead = {};   // the fix, where split has no recipe
+  std::optional<std::string_view> split_flags = {};  // set if it has one
+  bool only_before_deployment = false;               // lint reports it in both stages, for the rows that exist
+};
+
+constexpr std::string_view kMoveLater = "move the statement to a post_deploy migration";
+constexpr std::string_view kKeepBothNames =
+    "keep the name, or add the new one in a pre_deploy migration and drop the old one in a post_deploy migration";
+constexpr std::string_view kUseNewColumn = "add a column of the new type under a new name";
+constexpr std::string_view kOldCodeObeys = "Does everything that old code writes satisfy it?";
+constexpr std::string_view kIsUnaffected = "Is it certain that no running code is affected?";
+
+constexpr auto kHazards = std::to_array<Hazard>({
+    {.rule = &kAddNotNullColumn, .split_flags = ""},
+    {.rule = &kDefaultDroppedAtOnce, .split_flags = ""},
+    {.rule = &kDropNotNullColumn, .split_flags = ""},
+    {.rule = &kSetNotNull, .split_flags = ""},
+    {.rule = &kRenameColumn, .instead = kKeepBothNames, .split_flags = " --bridge-renames"},
+    {.rule = &kRenameTable, .instead = kKeepBothNames, .split_flags = " --bridge-renames"},
+    {.rule = &kRenameView, .instead = kKeepBothNames},
+    {.rule = &kRenameRoutineOrType, .instead = kKeepBothNames},
+    {.rule = &kMoveOrRenameSchema, .instead = kKeepBothNames},
+    {.rule = &kRenameEnumValue, .instead = "add the new value with ADD VALUE, and leave the old one unused"},
+    {.rule = &kDropColumn, .instead = kMoveLater},
+    {.rule = &kDropDefault, .instead = kMoveLater},
+    {.rule = &kDropRoutineOrType, .instead = kMoveLater},
+    {.rule = &kDropSchema, .instead = kMoveLater, .only_before_deployment = true},
+    {.rule = &kDropTable, .instead = kMoveLater},
+    {.rule = &kDropView, .instead = kMoveLater},
+    {.rule = &kLateAddition, .instead = "move the statement to a pre_deploy migration"},
+    {.rule = &kMissingBetweenCommits, .instead = "remove and create the object in one transaction"},
+
+    {.rule = &kNewCheck, .question = kOldCodeObeys, .instead = kMoveLater},
+    {.rule = &kNewForeignKey, .question = kOldCodeObeys, .instead = kMoveLater},
+    {.rule = &kNewUnique, .question = kOldCodeObeys, .instead = kMoveLater},
+    {.rule = &kDomainConstraint, .question = kOldCodeObeys, .instead = kMoveLater, .only_before_deployment = true},
+    {.rule = &kNarrowType,
+     .question = "Does the new type hold everything that old code writes?",
+     .instead = kUseNewColumn,
+     .only_before_deployment = true},
+    {.rule = &kDropUnique, .question = "Does old code work without it?", .instead = kMoveLater},
+    {.rule = &kRevoke, .question = "Does old code work without them?", .instead = kMoveLater},
+    {.rule = &kRowSecurity, .question = "Do the policies allow everything that old code does?", .instead = kMoveLater},
+    {.rule = &kViewLosesGrants,
+     .question = "Does the application work without them?",
+     .instead = "repeat the GRANT in the same transaction"},
+    {.rule = &kChangeType, .question = "Does old code work with the new type?", .instead = kUseNewColumn},
+    {.rule = &kLateTypeChange, .question = "Does new code work with the old type?", .instead = kUseNewColumn},
+    {.rule = &kLateSwap,
+     .question = "Does everything that new code writes to the old column reach the new one?",
+     .instead = "let the new column keep its own name"},
+    {.rule = &kLateUniqueDrop,
+     .question = "Does new code work while it is still enforced?",
+     .instead = "drop it in an earlier release than the code that writes duplicates"},
+    {.rule = &kStaleFill, .question = "May those writes be missed?", .split_flags = ""},
+    {.rule = &kStaleCopy,
+     .question = "May those writes be missed?",
+     .instead = "copy the rows in a post_deploy migration, or keep the copy current with a trigger"},
+});
+
+const Hazard* hazard_of(const Rule* rule) {
+  const auto* const found = std::ranges::find(kHazards, rule, &Hazard::rule);
+  return found != kHazards.end() ? found : nullptr;
+}
+
+// What the way in which a migration got its stage settles.
+enum class Waiver : std::uint8_t {
+  kNone,
+  kQuestions,      // split --stage
+  kDataQuestions,  // [stages] data
+  kAuthorsStage,   // a marker or the configuration
+};
+
+Waiver waiver_of(const Migration& migration, const StageDecision& decision, const VerdictOptions& options) {
+  switch (decision.source) {
+    case StageSource::kMarker: {
+      const FileOrigin origin = origin_of(options.dialect, migration.up.text);
+      if (origin == FileOrigin::kAuthor) return Waiver::kAuthorsStage;
+      return origin == FileOrigin::kSplitWithStage ? Waiver::kQuestions : Waiver::kNone;
+    }
+    case StageSource::kOverride:
+    case StageSource::kFallback:
+    case StageSource::kBeforeStages:
+      return Waiver::kAuthorsStage;
+    case StageSource::kSetting:
+      return options.stages.data ? Waiver::kDataQuestions : Waiver::kNone;
+    case StageSource::kStatements:
+    case StageSource::kContext:
+    case StageSource::kInverse:
+    case StageSource::kNoStatements:
+    case StageSource::kUnknown:
+      break;
+  }
+  return Waiver::kNone;
+}
+
+bool answers_question(Waiver waiver, const Rule* rule) {
+  if (waiver == Waiver::kDataQuestions) return rule == &kStaleFill || rule == &kStaleCopy;
+  return waiver != Waiver::kNone;
+}
+
+std::string fix_for(const Objection& objection, const Hazard& hazard, const StageDecision& decision) {
+  const std::string ignore =
+      "add above the statement: -- syzygy:ignore " + std::string(objection.rule) + " because REASON";
+  std::string change = objection.split_has_recipe ? "run syzygy split " + for_shell(objection.file) +
+                                                        std::string(hazard.split_flags.value_or(""))
+                                                  : std::string(hazard.instead);
+  if (objection.answer == ReleaseAnswer::kBreaksRelease) {
+    change.front() = static_cast<char>(change.front() - 'a' + 'A');
+    return change + ", or, if no running code is affected, " + ignore;
+  }
+  // A file that split wrote has a marker already.
+  const std::string confirm = decision.source == StageSource::kMarker
+                                  ? ignore
+                                  : "add to the file: -- syzygy:stage " + std::string(to_string(decision.stage));
+  return "If not, " + change + ". If so, " + confirm;
+}
+
+std::optional<Objection> objection_to(const Finding& finding, const StageDecision& decision, Waiver waiver,
+                                      Dialect dialect) {
+  const Hazard& hazard = *hazard_of(finding.rule);
+  const bool asks = !hazard.question.empty() || finding.assumed;
+  if (finding.ignored_because || (asks && answers_question(waiver, finding.rule))) return std::nullopt;
+  if (hazard.only_before_deployment && decision.stage != Stage::kPreDeploy) return std::nullopt;
+  // Without a stage, only what breaks a release in either stage is certain.
+  if (decision.question && (asks || finding.rule->when != When::kAlways)) return std::nullopt;
+  Objection objection;
+  objection.answer = asks ? ReleaseAnswer::kNeedsDecision : ReleaseAnswer::kBreaksRelease;
+  objection.rule = finding.rule->id;
+  objection.id = finding.id;
+  objection.file = finding.file;
+  objection.place = finding.place;
+  objection.problem = finding.message;
+  if (asks) objection.question = hazard.question.empty() ? kIsUnaffected : hazard.question;
+  // The recipes that have an alternative need PostgreSQL.
+  objection.split_has_recipe = hazard.split_flags && (dialect == Dialect::kPostgres || hazard.instead.empty());
+  objection.staged_by_author = waiver == Waiver::kAuthorsStage;
+  objection.fix = fix_for(objection, hazard, decision);
+  return objection;
+}
+
+Objection stage_objection(const Migration& migration, const StageDecision& decision) {
+  Objection objection;
+  objection.answer = ReleaseAnswer::kNeedsDecision;
+  objection.rule = kStageAmbiguous.id;
+  objection.id = migration.id;
+  objection.file = migration.up.path;
+  objection.place = {migration.up.first_line, 1};
+  objection.problem = "its stage is unknown (" + decision.why + ")";
+  objection.question = "Does it run before or after the deployment?";
+  objection.fix = "Run syzygy split " + for_shell(migration.up.path) +
+                  ", or add -- syzygy:stage pre_deploy or -- syzygy:stage post_deploy to the file";
+  return objection;
+}
+
+// Sets Objection::statement from the place of each objection to the migration.
+void quote_statements(Dialect dialect, const Migration& migration, std::span<Objection> objections) {
+  constexpr std::size_t kStatementBytesMax = 160;
+  if (objections.empty()) return;
+  const auto statements = statements_of(dialect, migration.up);
+  if (!statements) return;
+  for (Objection& objection : objections) {
+    const auto next = std::ranges::upper_bound(*statements, objection.place, {}, &Statement::place);
+    if (next != statements->begin()) objection.statement = excerpt(dialect, std::prev(next)->text, kStatementBytesMax);
+  }
+}
+
+LintOptions hazards_only(const VerdictOptions& options) {
+  LintOptions lint_options;
+  lint_options.dialect = options.dialect;
+  lint_options.stages = options.stages;
+  lint_options.catalogue = options.catalogue;
+  lint_options.quit = options.quit;
+  lint_options.one_plan = true;
+  lint_options.assume_required = true;
+  lint_options.deduplicate = true;
+  lint_options.fingerprints = false;
+  for (const Rule* rule : all_rules()) {
+    if (hazard_of(rule) == nullptr) lint_options.severities.emplace(rule->id, Severity::kOff);
+  }
+  return lint_options;
+}
+
+}  // namespace
+
+ReleaseAnswer ReleaseVerdict::answer() const {
+  ReleaseAnswer worst = ReleaseAnswer::kShips;
+  for (const Objection& objection : objections) worst = std::max(worst, objection.answer);
+  return worst;
+}
+
+ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
+                             const VerdictOptions& options) {
+  ReleaseVerdict verdict;
+  if (std::ranges::count(pending, true) == 0) return verdict;
+  const LintReport report = lint(migrations, pending, hazards_only(options));
+  auto finding = report.findings.begin();
+  for (const auto& [index, decision] : report.decisions) {
+    const Migration& migration = migrations[index];
+    if (decision.question) verdict.objections.push_back(stage_objection(migration, decision));
+    const Waiver waiver = waiver_of(migration, decision, options);
+    const std::size_t first = verdict.objections.size();
+    for (; finding != report.findings.end() && finding->file == migration.up.path; ++finding) {
+      if (auto objection = objection_to(*finding, decision, waiver, options.dialect)) {
+        verdict.objections.push_back(std::move(*objection));
+      }
+    }
+    quote_statements(options.dialect, migration, std::span(verdict.objections).subspan(first));
+  }
+  return verdict;
+}
+
+std::string describe(const Objection& objection) {
+  const std::string question = objection.question.empty() ? "" : objection.question + " ";
+  const std::string statement = objection.statement.empty() ? "" : "\nThe statement: " + shown(objection.statement);
+  return shown(at(objection.file, objection.place) + ": " + objection.problem + ". " + question + objection.fix) +
+         statement;
+}
+
+}  // namespace syzygy
