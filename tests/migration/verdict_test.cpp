@@ -65,8 +65,7 @@ std::string said(const std::vector<std::string>& files, const VerdictOptions& op
 
 TEST(Verdict, OrdinaryMigrationsShip) {
   for (const char* sql : {
-           "CREATE TABLE posts (id int PRIMARY KEY, author int NOT NULL REFERENCES users); CREATE UNIQUE INDEX ON "
-           "posts (author)",
+           "CREATE TABLE posts (author int NOT NULL REFERENCES users); CREATE UNIQUE INDEX ON posts (author)",
            "CREATE TABLE posts (a int); ALTER TABLE posts RENAME a TO b; ALTER TABLE posts ADD c int NOT NULL",
            "ALTER TABLE users ADD phone text, ADD vip boolean NOT NULL DEFAULT false",
            "ALTER TABLE users ADD seen timestamptz; UPDATE users SET seen = now() WHERE seen IS NULL",
