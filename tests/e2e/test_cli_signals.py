@@ -12,7 +12,8 @@ from .support.processes import BOUND, SLOWNESS, Process, wait_until
 from .support.site import CliTest, Site
 
 HEARD_WITHIN = 1.0 * SLOWNESS  # of processor time: what else runs on the machine does not count
-ROWS = "CREATE TABLE seats (id int, line text);\n" + "".join(f"INSERT INTO seats (id, line) VALUES ({i}, 'a');\n" for i in range(99_000))
+# Each of these is analysed, unlike repeated VALUES. That takes far longer than dividing the file, which is not interrupted.
+ROWS = "CREATE TABLE seats (id int, line text);\n" + "".join(f"INSERT INTO seats (id, line) SELECT {i}, 'a';\n" for i in range(20_000))
 
 
 def status_of(process: Process, field: str) -> str:
