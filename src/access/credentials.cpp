@@ -36,8 +36,16 @@ bool is_proof(std::string_view text) {
          text.find_first_not_of("0123456789abcdef", kHash.size()) == std::string_view::npos;
 }
 
+// Also matches a proof that is truncated, quoted or in capitals, because none of those is secret.
+bool looks_like_proof(std::string_view line) {
+  std::string lower(line);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::size_t start = std::min(lower.size(), lower.find_first_not_of("\"'"));
+  return lower.contains("sha256:") || std::string_view(lower).substr(start).starts_with("cert:");
+}
+
 bool is_plain_token(std::string_view line) {
-  return line.size() >= kTokenBytesMin && line.size() <= kTokenBytesMax &&
+  return !looks_like_proof(line) && line.size() >= kTokenBytesMin && line.size() <= kTokenBytesMax &&
          std::ranges::all_of(line, [](char c) { return c > ' ' && c < '\x7f'; });
 }
 
@@ -64,6 +72,7 @@ std::string_view trimmed_line(std::string_view line) {
 LineKind kind_of_line(std::string_view line) {
   if (line.empty() || line.starts_with('#')) return LineKind::kComment;
   if (is_entry(line)) return LineKind::kEntry;
+  if (looks_like_proof(line)) return LineKind::kBareProof;
   if (is_decoration(line)) return LineKind::kDecoration;
   return is_plain_token(line) ? LineKind::kPlainToken : LineKind::kInvalid;
 }
@@ -124,6 +133,11 @@ Result<TokenFile> read_token_file(std::string_view text) {
         file.warnings.push_back(where +
                                 "is ignored: it looks like a heading, separator or placeholder, not a secret. Start "
                                 "comments with #");
+        continue;
+      case LineKind::kBareProof:
+        file.warnings.push_back(where +
+                                "is ignored: a hash or certificate name is not a token. Put NAME ROLE TARGETS before "
+                                "it, or create the entry with syzygyd token add");
         continue;
       case LineKind::kInvalid:
         return wrong(where + "is neither NAME ROLE TARGETS PROOF nor a token of 16 to 4096 characters");

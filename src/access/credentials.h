@@ -35,6 +35,7 @@ enum class LineKind : std::uint8_t {
   kComment,     // or empty
   kEntry,       // has blanks; read_entry() says whether it is valid
   kDecoration,  // a heading, separator or placeholder: evidently not a secret, so never a credential
+  kBareProof,   // "sha256:HASH" or "cert:NAME" without an entry: not a secret either
   kPlainToken,  // has no name and grants full access
   kInvalid,
 };
