@@ -106,7 +106,7 @@ class Advice(CliTest):
         site = self.site(True, m0001_slow="-- syzygy:no-transaction\nCREATE TABLE lamps AS SELECT pg_sleep(300) IS NULL AS slept;")
         run = site.start(*site.migrate("eu-west", quorum=1), name="eu-west")
         with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
-            find = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND pid <> pg_backend_pid() AND query LIKE '%pg_sleep%'"
+            find = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"
             wait_until("the statement runs", lambda: connection.execute(find).fetchone())
             connection.execute(f"SELECT pg_terminate_backend(pid) FROM ({find}) AS theirs")
         self.assertEqual(run.wait(), 84, run.output())

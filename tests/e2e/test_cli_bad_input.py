@@ -364,7 +364,7 @@ class VanishedDatabase(CliTest):
         site.until("step 2 of 2")
         name = site.database.rsplit("/", 1)[1]
         with self.postgres.connect(name) as connection:
-            wait_until("the statement runs", lambda: connection.execute("SELECT 1 FROM pg_stat_activity WHERE query LIKE '%pg_sleep(300)%' AND state = 'active' AND pid <> pg_backend_pid()").fetchone())  # fmt: skip
+            wait_until("the statement runs", lambda: connection.execute("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'").fetchone())  # fmt: skip
         self.postgres.restart(signal.SIGKILL)
         self.assertEqual([run.wait() for run in runs], [84, 84, 84], site.said())
         for run in runs.copy():

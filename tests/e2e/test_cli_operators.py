@@ -129,7 +129,7 @@ class Operators(CliTest):
         site = self.site(True, m0001_users=USERS, m0002_slow=f"-- syzygy:no-transaction\n-- syzygy:stage pre_deploy\n{step}")
         run = site.start(*site.migrate("eu-west", quorum=1), name="eu-west")
         with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
-            find = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND pid <> pg_backend_pid() AND query LIKE '%pg_sleep%'"
+            find = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"
             wait_until("the statement runs", lambda: connection.execute(find).fetchone())
             connection.execute(f"SELECT pg_terminate_backend(pid) FROM ({find}) AS theirs")
         self.assertEqual(run.wait(), 84, run.output())

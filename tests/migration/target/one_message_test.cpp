@@ -57,8 +57,11 @@ class OneMessage : public testing::Test {
       value("begin; " + sql + "; do $$ begin for i in 1..3000 loop exit when " + until +
             "; perform pg_sleep(0.01); end loop; end $$; commit");
     });
-    EXPECT_TRUE(
-        eventually([&] { return value("select count(*) from pg_locks where relation = 'a'::regclass") != "0"; }));
+    EXPECT_TRUE(eventually([&] {
+      return value(
+                 "select count(*) from pg_stat_activity where datname = current_database() and wait_event = "
+                 "'PgSleep'") != "0";
+    }));
     return holder;
   }
 

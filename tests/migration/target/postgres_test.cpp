@@ -39,12 +39,15 @@ class Postgres : public testing::Test {
     EXPECT_TRUE(snap) << snap.error().message;
     return snap ? std::move(*snap) : Snapshot{};
   }
-  // The pid of the session of this database that runs a statement like that; 0: none.
-  [[nodiscard]] int running(const std::string& like) const {
-    const std::string pid = value("select pid from pg_stat_activity where state = 'active' and datname = '" +
-                                  database_ + "' and pid <> pg_backend_pid() and query like '%" + like + "%'");
+  // The pid of a session of this database with that wait event, or 0. The query text is no evidence of progress: a step
+  // is sent as one message, which pg_stat_activity shows before the first statement has run.
+  [[nodiscard]] int waiting_for(const std::string& event) const {
+    const std::string pid =
+        value("select pid from pg_stat_activity where datname = current_database() and wait_event = '" + event + "'");
     return pid.empty() ? 0 : std::stoi(pid);
   }
+  // The pid of a session that has reached its pg_sleep, and so holds the locks of the statements before it, or 0.
+  [[nodiscard]] int sleeping() const { return waiting_for("PgSleep"); }
   // No session holds a lock of ours any more: those of tests before may still be on their way out, in databases of
   // their own.
   [[nodiscard]] bool no_advisory_locks() const {
@@ -65,8 +68,8 @@ class Postgres : public testing::Test {
   }
   // A statement that runs until that token stands.
   static std::string until_claimed(int token) {
-    return "do $$ begin /* until claimed */ for i in 1..6000 loop exit when (select token from syzygy.fence) >= " +
-           std::to_string(token) + "; perform pg_sleep(0.01); end loop; end $$";
+    return "do $$ begin for i in 1..6000 loop exit when (select token from syzygy.fence) >= " + std::to_string(token) +
+           "; perform pg_sleep(0.01); end loop; end $$";
   }
   static Settled::What settled(Target& target, const RunInfo& run, const PlannedStep& step) {
     auto result = target.settle(run, step.step, std::chrono::seconds(30), {}, {});
@@ -358,7 +361,7 @@ TEST_F(Postgres, AClaimWaitsForTheSessionOfAKilledApplier) {
     apply(*target, run_info(1, "old"), planned("0002", "insert into a values (2); select pg_sleep(60)"));
   });
   int pid = 0;
-  ASSERT_TRUE(eventually([&] { return (pid = running("pg_sleep")) != 0; }));
+  ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
   const_cast<Forked&>(applier).kill();
 
   auto successor = opened(url_);
@@ -391,7 +394,7 @@ TEST_F(Postgres, PolicyTerminateEndsTheOldSession) {
     claimed(*target, run_info(1, "old"));
     apply(*target, run_info(1, "old"), planned("0001", "select pg_sleep(60)"));
   });
-  ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+  ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   applier.kill();
   auto successor = opened(url_);
   Heard heard;
@@ -400,7 +403,7 @@ TEST_F(Postgres, PolicyTerminateEndsTheOldSession) {
   EXPECT_EQ(text(successor->claim(request, heard.listener(), {})), "claimed");
   EXPECT_TRUE(heard.has(Progress::Kind::kTerminated, "terminated: "));
   EXPECT_LE(heard.count(Progress::Kind::kTerminated), 2);  // and that it is gone, if it went between two looks
-  EXPECT_TRUE(eventually([&] { return running("pg_sleep") == 0; }));
+  EXPECT_TRUE(eventually([&] { return sleeping() == 0; }));
 }
 
 TEST_F(Postgres, AServerThatLooksForItsClientEndsTheSessionByItself) {
@@ -412,7 +415,7 @@ TEST_F(Postgres, AServerThatLooksForItsClientEndsTheSessionByItself) {
     claimed(*target, run_info(1, "old"));
     apply(*target, run_info(1, "old"), planned("0001", "select pg_sleep(60)"));
   });
-  ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+  ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   applier.kill();
   EXPECT_EQ(text(opened(url_)->claim(claim_request(run_info(2, "new")), {}, {})), "claimed");
 }
@@ -422,7 +425,7 @@ TEST_F(Postgres, AClaimGivesUpAtItsBoundAndOnAStop) {
   claimed(*old_applier, run_info(1, "old"));
   std::jthread applier([&] { apply(*old_applier, run_info(1, "old"), planned("0001", "select pg_sleep(60)")); });
   int pid = 0;
-  ASSERT_TRUE(eventually([&] { return (pid = running("pg_sleep")) != 0; }));
+  ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
   auto successor = opened(url_);
   ClaimRequest request = claim_request(run_info(2, "new"));
   request.wait_max = Duration{50};
@@ -449,7 +452,7 @@ TEST_F(Postgres, AClaimIsCompleteWhenNoHolderOfTheStepLockIsLeft) {
         text(apply(*old_applier, run_info(1, "old"), planned("0001", "select pg_sleep(60)", {.atomic = false})));
   });
   int pid = 0;
-  ASSERT_TRUE(eventually([&] { return (pid = running("pg_sleep")) != 0; }));
+  ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
   auto successor = opened(url_);
   ClaimRequest request = claim_request(run_info(2, "new"));
   request.wait_max = Duration{100};
@@ -491,12 +494,12 @@ TEST_F(Postgres, CreateIndexConcurrentlyPassesWhileOthersWaitInClaim) {
     other->apply_step(run_info(1), planned("0001", "insert into a values (1); select pg_sleep(60)"), {}, {},
                       stop.get_token());
   });
-  ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+  ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   std::string built;
   std::jthread builder([&] {
     built = text(apply(*target, run, planned("0002", "create index concurrently a_id on a (id)", {.atomic = false})));
   });
-  ASSERT_TRUE(eventually([&] { return running("create index concurrently") != 0; }));
+  ASSERT_TRUE(eventually([&] { return waiting_for("virtualxid") != 0; }));
   Heard heard;
   std::vector<std::jthread> claimers;
   std::atomic<int> complete{0};
@@ -538,7 +541,7 @@ TEST_F(Postgres, ALockTimeoutIsTriedAgainUntilTheLockIsGiven) {
       claimed(*other, run_info(1));
       other->apply_step(run_info(1), planned("0001", "lock table a; select pg_sleep(60)"), {}, {}, stop.get_token());
     });
-    ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+    ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
     std::jthread stopper([&] {
       eventually([&] { return heard.count(Progress::Kind::kLockTimeout) >= 2; });
       stop.request_stop();
@@ -565,7 +568,8 @@ TEST_F(Postgres, ALockThatIsNeverGivenIsAnErrorInTheEnd) {
     claimed(*other, run_info(1));
     other->apply_step(run_info(1), planned("0001", "lock table a; select pg_sleep(60)"), {}, {}, stop.get_token());
   });
-  ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+  int pid = 0;
+  ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
   Heard heard;
   const auto result =
       target->apply_step(run_info(1), planned("0002", "alter table a add b int"), {}, heard.listener(), {});
@@ -573,9 +577,9 @@ TEST_F(Postgres, ALockThatIsNeverGivenIsAnErrorInTheEnd) {
   ASSERT_NE(failed, nullptr) << text(result);
   EXPECT_EQ(failed->sql_state, "55P03");
   EXPECT_TRUE(failed->words.contains("--lock-patience")) << failed->words;
-  EXPECT_TRUE(failed->words.contains("session " + std::to_string(running("pg_sleep")))) << failed->words;
+  EXPECT_TRUE(failed->words.contains("session " + std::to_string(pid))) << failed->words;
   EXPECT_EQ(heard.count(Progress::Kind::kLockTimeout), 0) << "it never asked";
-  EXPECT_TRUE(heard.has(Progress::Kind::kBlocked, "session " + std::to_string(running("pg_sleep"))));
+  EXPECT_TRUE(heard.has(Progress::Kind::kBlocked, "session " + std::to_string(pid)));
   EXPECT_TRUE(heard.has(Progress::Kind::kBlocked, "; giving up in "));
   stop.request_stop();
 }
@@ -670,7 +674,7 @@ TEST_F(Postgres, ASessionThatIsTerminatedInTheMiddleIsLostAndSettleTellsTheTruth
   ApplyResult result = Cancelled{};
   std::jthread applier([&] { result = apply(*target, run, slow); });
   int pid = 0;
-  ASSERT_TRUE(eventually([&] { return (pid = running("pg_sleep")) != 0; }));
+  ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
   terminate(pid);
   applier.join();
   ASSERT_TRUE(std::holds_alternative<Lost>(result)) << text(result);
@@ -730,7 +734,7 @@ TEST_F(Postgres, SettleWaitsForTheOldSession) {
     ApplyResult result = Cancelled{};
     std::jthread applier([&] { result = apply(*target, run, slow); });
     int pid = 0;
-    ASSERT_TRUE(eventually([&] { return (pid = running("pg_sleep")) != 0; }));
+    ASSERT_TRUE(eventually([&] { return (pid = sleeping()) != 0; }));
     proxy.cut_clients();
     applier.join();
     ASSERT_TRUE(std::holds_alternative<Lost>(result)) << text(result);
@@ -834,7 +838,7 @@ TEST_F(Postgres, AStopInAStepOutsideATransactionSaysThatSomethingMayBeLeft) {
   claimed(*target, run);
   std::stop_source stop;
   std::jthread stopper([&] {
-    eventually([&] { return running("pg_sleep") != 0; });
+    eventually([&] { return sleeping() != 0; });
     stop.request_stop();
   });
   EXPECT_EQ(
@@ -912,7 +916,7 @@ TEST_F(Postgres, ThroughAPoolerAtomicStepsAreFencedAndOthersRunUnfenced) {
     result =
         text(apply(*target, run, planned("0003", "insert into a values (1); " + until_claimed(2), {.atomic = false})));
   });
-  ASSERT_TRUE(eventually([&] { return running("until claimed") != 0; }));
+  ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   EXPECT_EQ(text(opened(url_)->claim(claim_request(run_info(2, "b")), {}, {})), "claimed");
   applier.join();
   EXPECT_EQ(result, "fenced out by 2, after effect");
@@ -984,13 +988,13 @@ TEST_F(Postgres, AFrozenServerIsToldOfAndDoesNotHoldAStopBack) {
   const RunInfo run = run_info(1);
   claimed(*prepared(url_), run);
   auto target = opened(url_, impatient());
-  const PlannedStep step = planned("0001", "create table t (id int); select pg_sleep(600), 'long'");
+  const PlannedStep step = planned("0001", "create table t (id int); select pg_sleep(600)");
   Heard heard;
   std::stop_source stop;
   std::string result;
   {
     std::jthread applier([&] { result = text(target->apply_step(run, step, {}, heard.listener(), stop.get_token())); });
-    ASSERT_TRUE(eventually([&] { return running("long") != 0; }));
+    ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
     const Frozen frozen(server());
     EXPECT_TRUE(eventually([&] {
       return heard.last(Progress::Kind::kWaiting).contains("and accepts no new connections");
@@ -1045,7 +1049,7 @@ TEST_F(Postgres, TheGuardRefusesStaleTokens) {
   }
   // In the middle of a transaction, too: what it did before goes with it.
   std::jthread claimer([&] {
-    eventually([&] { return running("until claimed") != 0; });
+    eventually([&] { return sleeping() != 0; });
     claimed(*opened(url_), run_info(7, "b"));
   });
   EXPECT_THROW(
@@ -1125,7 +1129,7 @@ TEST_F(Postgres, AWrappedToolsSessionsBearItsNameAndCanBeEnded) {
             sql.substr(0, sql.find(';')).c_str(), "-c", sql.substr(sql.find(';') + 2).c_str(), nullptr);
     ::_exit(127);
   });
-  ASSERT_TRUE(eventually([&] { return running("pg_sleep") != 0; }));
+  ASSERT_TRUE(eventually([&] { return sleeping() != 0; }));
   const auto row = server().sql(database_, "select token, incarnation, application, mem, name from seen").at(0);
   EXPECT_EQ(row,
             (std::vector<std::string>{"12", "incarnation one", "default", "8MB", session_name(run.round, run.token)}));
