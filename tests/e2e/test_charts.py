@@ -160,6 +160,31 @@ class RenderedTest(unittest.TestCase):
         for name in first:
             self.assertLessEqual(len(name), 52, "of a CronJob")
 
+    def test_the_platform_can_assign_the_user(self) -> None:
+        for chart, settings in {
+            "syzygyd": "platformAssignsUser={}",
+            "example": "syzygy.backfill.enabled=true,syzygy.platformAssignsUser={}",
+        }.items():
+            with self.subTest(chart):
+                fixed, assigned = (charts.text("orders", chart, settings.format(value)) for value in ("null", "true"))
+                self.assertIn("runAsUser: 7410", fixed, "as with the reused values of an earlier version")
+                self.assertNotRegex(assigned, "runAsUser|runAsGroup|fsGroup")
+                self.assertEqual(assigned.count("runAsNonRoot: true"), fixed.count("runAsNonRoot: true"))
+                self.valid(charts.render("orders", chart, settings.format("true")))
+
+    def test_native_sidecars_are_refused_on_an_old_kubernetes(self) -> None:
+        def render(version: str, settings: str) -> str:
+            return charts.helm("template", "orders", "example", "--kube-version", version, "--set", settings)
+
+        for setting, values in {
+            "syzygy.sidecar.enabled": "syzygy.sidecar.enabled=true",
+            "syzygy.jobs.extraContainers": "syzygy.sidecar.enabled=false,syzygy.jobs.extraContainers[0].name=proxy",
+        }.items():
+            with self.subTest(setting):
+                self.assertRaisesRegex(ValueError, f"{setting} needs .* 1.29 or later; on v1.28.9", render, "1.28.9", values)
+                self.assertIn("restartPolicy: Always", render("v1.29.0-eks-5e0fdde", values))
+        self.assertNotIn("restartPolicy: Always", render("1.28.9", "syzygy.sidecar.enabled=false"))
+
     def test_unused_for_extends_the_timeout(self) -> None:
         command = command_of(charts.render("orders", "example", "syzygy.postDeploy.unusedFor=10m"), "CronJob")
         self.assertLessEqual({"--unused-for=10m", "--timeout=660s"}, set(command))

@@ -64,6 +64,7 @@ sidecar:
   stateVolume: "" # a volume of the pod that outlives it and is not shared, such as a StatefulSet's claim; default: an emptyDir
 
 # For every container that this chart adds, in the Jobs and in the application's pods.
+platformAssignsUser: false # true omits the user and group ID 7410, as OpenShift requires
 resources:
   requests:
     cpu: 10m

@@ -62,6 +62,7 @@ serviceMonitor:
   labels: {}
   serverName: "" # the name in the daemon's certificate; default: the Service's DNS name
 
+platformAssignsUser: false # true omits the user and group ID 7410, as OpenShift requires
 resources:
   requests:
     cpu: 100m

@@ -222,6 +222,26 @@ class ApplicationTest(ClusterTest):
         manifest = {"apiVersion": "v1" if kind == "Pod" else "apps/v1", "kind": kind, "metadata": {"name": name, "labels": labels}}
         self.namespace.kubectl("create", "--filename=-", stdin={**manifest, "spec": spec})
 
+    def job(self) -> Manifest:
+        (job,) = self.namespace.items("jobs")
+        return job
+
+    def fail_the_job(self) -> None:
+        pod = self.namespace.new_pod(f"job-name={self.job()['metadata']['name']}")
+        state = {"terminated": {"exitCode": 65}}
+        container = {"name": "syzygy-migrate", "image": "syzygy", "imageID": "", "ready": False, "restartCount": 0, "state": state}
+        self.namespace.set_status("pod", pod["metadata"]["name"], {"phase": "Failed", "containerStatuses": [container]})
+        self.namespace.kubectl("wait", "--for=condition=failed", "job", "--all")
+
+    def test_the_same_upgrade_retries_only_a_failed_job(self) -> None:
+        jobs = set()
+        for attempt in range(1, 4):
+            for _ in range(2):
+                self.upgrade("orders:1")
+                jobs.add(self.job()["metadata"]["uid"])
+                self.assertEqual(len(jobs), attempt)
+            self.fail_the_job()
+
     def test_the_first_release_votes_after_the_last_old_pod(self) -> None:
         """The old pod has no sidecar and another image repository, so only its Deployment identifies it."""
         self.migrate_to_v1()

@@ -24,8 +24,10 @@ spec:
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
+        {{- if not .Values.syzygy.platformAssignsUser }}
         runAsUser: 10001
         fsGroup: 7410
+        {{- end }}
         seccompProfile:
           type: RuntimeDefault
       initContainers:

@@ -33,6 +33,7 @@
     {{- with include "syzygy.clientMounts" . }}{{ trim . | nindent 4 }}{{ end }}
 {{- end }}
 {{- if $s.sidecar.enabled }}
+{{- include "syzygy.requireNativeSidecars" (list . "syzygy.sidecar.enabled") }}
 # Keep this last, so that it starts immediately before the application and stops after it.
 - name: syzygy-sidecar
   image: {{ include "syzygy.image" . | quote }}

@@ -42,6 +42,14 @@
 {{- end -}}
 {{- end -}}
 
+{{- /* Helm ignores the kubeVersion of a dependency. A list: the context, the setting that adds a native sidecar. */ -}}
+{{- define "syzygy.requireNativeSidecars" -}}
+{{- $version := (index . 0).Capabilities.KubeVersion.Version -}}
+{{- if not (semverCompare (index . 0).Subcharts.syzygy.Chart.KubeVersion $version) -}}
+{{- fail (printf "%s needs the native sidecars of Kubernetes 1.29 or later; on %s the pod would never start. Upgrade the cluster. With helm template, pass the cluster's version in --kube-version" (index . 1) $version) -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "syzygy.image" -}}
 {{- $image := .Values.syzygy.image -}}
 {{ $image.repository }}:{{ $image.tag | default .Subcharts.syzygy.Chart.AppVersion }}{{ with $image.digest }}@{{ . }}{{ end }}
@@ -56,8 +64,10 @@
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 runAsNonRoot: true
+{{- if not .Values.syzygy.platformAssignsUser }}
 runAsUser: 7410
 runAsGroup: 7410
+{{- end }}
 capabilities:
   drop:
     - ALL

@@ -42,12 +42,38 @@ annotations:
 {{- printf "%s-%s-%s" ($context.Release.Name | trunc 24 | trimSuffix "-") (index . 1) $hash -}}
 {{- end -}}
 
+{{- /*
+A list: the context, the Job's pod. The same pod keeps its Job while that runs or has succeeded. After a failure, the name gains the Helm revision,
+so that repeating the upgrade creates a new Job. Earlier retries are looked up by name, because the deployer may not be allowed to list Jobs.
+A retry more than ten revisions old is not found, and the Job that then runs has nothing to apply.
+*/ -}}
+{{- define "syzygy.preDeployName" -}}
+{{- $release := (index . 0).Release -}}
+{{- $first := printf "%s-migrate-%s" ($release.Name | trunc 24 | trimSuffix "-") (index . 1 | sha256sum | trunc 10) -}}
+{{- $candidates := list $first -}}
+{{- range untilStep (sub $release.Revision 10 | max 2 | int) (int $release.Revision) 1 -}}
+{{- $candidates = append $candidates (printf "%s-%d" $first .) -}}
+{{- end -}}
+{{- $name := $first -}}
+{{- range $candidate := $candidates -}}
+{{- with lookup "batch/v1" "Job" $release.Namespace $candidate -}}
+{{- $name = $candidate -}}
+{{- range (.status).conditions -}}
+{{- if and (has .type (list "FailureTarget" "Failed")) (eq .status "True") -}}
+{{- $name = printf "%s-%d" $first $release.Revision -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
 {{- define "syzygy.preDeploy" -}}
 {{- $s := .Values.syzygy -}}
 {{- /* The first cluster applies the migrations without waiting for the others. */ -}}
 {{- $args := concat (list "--pre-deploy" "--quorum=1") ($s.preDeploy.args | default list) -}}
 {{- $pod := include "syzygy.migratePod" (dict "context" . "args" $args "account" $s.jobs.serviceAccountName "delayStop" true) -}}
-{{- $name := printf "%s-migrate-%s" (.Release.Name | trunc 24 | trimSuffix "-") ($pod | sha256sum | trunc 10) -}}
+{{- $name := include "syzygy.preDeployName" (list . $pod) -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -199,11 +225,14 @@ spec:
   {{- dict $key . | toYaml | nindent 2 }}
   {{- end }}
   {{- end }}
+  {{- if not $s.platformAssignsUser }}
   securityContext:
     fsGroup: 7410
+  {{- end }}
   initContainers:
     {{- include "syzygy.copy" $context | nindent 4 }}
     {{- range $s.jobs.extraContainers }}
+    {{- include "syzygy.requireNativeSidecars" (list $context "syzygy.jobs.extraContainers") }}
     {{- merge (dict "restartPolicy" "Always") . | list | toYaml | nindent 4 }}
     {{- end }}
   containers:

@@ -53,9 +53,11 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
+        {{- if not .Values.platformAssignsUser }}
         runAsUser: 7410
         runAsGroup: 7410
         fsGroup: 7410
+        {{- end }}
         seccompProfile:
           type: RuntimeDefault
       {{- with .Values.extraInitContainers }}
