@@ -69,5 +69,5 @@ syzygy_label(no-tsan e2e_backfill_oracle e2e_split_oracle e2e_row_data e2e_verif
 
 # The slowest start first, also when CTest has no timings yet.
 set_tests_properties(e2e_tools PROPERTIES COST 200)
-set_tests_properties(e2e_replicas e2e_restore e2e_django_rounds e2e_django_migrate e2e_store_trouble e2e_cli_split PROPERTIES COST 60)
+set_tests_properties(e2e_replicas e2e_restore e2e_django_rounds_failures e2e_django_migrate e2e_store_trouble e2e_cli_split PROPERTIES COST 60)
 set_tests_properties(e2e_django_lint e2e_cli_migrate e2e_django_package PROPERTIES COST 30)

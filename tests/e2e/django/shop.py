@@ -10,6 +10,7 @@ from typing import Any, Dict, List, Optional, Tuple
 from ..support.daemon import Daemon
 from ..support.postgres import Postgres
 from ..support.processes import Process, ScratchDirectory, wait_until
+from .forked import ForkedProcess
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "client", "python")
 PARTIES = ("eu-west", "us-east", "ap-south")
@@ -38,6 +39,10 @@ os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
 from django.core.management import execute_from_command_line
 execute_from_command_line(sys.argv)
 """
+ANOTHER_VENDOR = """
+from django.db.backends.sqlite3.base import DatabaseWrapper
+DatabaseWrapper.vendor = "another"
+"""
 HEAD = """
 import os
 from django.db import migrations, models
@@ -48,6 +53,8 @@ def fill(apps, editor):
 """
 INITIAL = 'migrations.CreateModel("Order", [("id", models.BigAutoField(primary_key=True)), ("note", models.TextField(null=True))])'
 FILL = "migrations.RunPython(fill, migrations.RunPython.noop)"  # leaves a row for every time that it runs, with the party that ran it
+# As SHOP_SQL, it keeps the applier in 0002_fill until Shop.release(), however slowly the test runs.
+HOLD = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_class WHERE relname = 'released') LOOP PERFORM pg_sleep(0.05); END LOOP; END $$"
 STEPS = {
     "0001_initial": INITIAL,
     "0002_fill": FILL,
@@ -109,11 +116,12 @@ class Shop:
 
     def migrate(self, party: str, *arguments: str, quorum: int = 3, before: Tuple[str, ...] = (), **environment: str) -> Process:
         """Starts one cluster's pipeline. `before`: what the command is run by."""
-        command = [*before, sys.executable, os.path.join(self.scratch.path, "manage.py"), "migrate", *arguments]
+        command = [os.path.join(self.scratch.path, "manage.py"), "migrate", *arguments]
         if quorum:
             command += ["--quorum", str(quorum)]
         log = os.path.join(self.scratch.path, f"{party}-{len(self.processes)}.log")
-        process = Process(command, log, env={**self.environment(party), **environment})
+        env = {**self.environment(party), **environment}
+        process = Process([*before, sys.executable, *command], log, env=env) if before else ForkedProcess(party, command, log, env)
         self.processes.append(process)
         return process
 
@@ -137,6 +145,11 @@ class Shop:
 
         party: str = wait_until("somebody applies", at_work)
         return party
+
+    def release(self) -> None:
+        """Ends HOLD, for the current applier and every later one."""
+        with self.postgres.connect(self.database) as connection:
+            connection.execute("CREATE TABLE released ()")
 
     def query(self, sql: str, database: str = "") -> List[Any]:
         with self.postgres.connect(database or self.database) as connection:

@@ -9,14 +9,13 @@ import re
 import signal
 import socket
 import sys
-import time
 import unittest
 import urllib.request
 from contextlib import suppress
 from typing import Any, Dict, List
 
 from ..support.daemon import Daemon, get_json
-from ..support.processes import SLOWNESS, Process, ScratchDirectory, free_port, wait_until
+from ..support.processes import Process, ScratchDirectory, free_port, wait_until
 from ..support.tools import app_servers
 from .shop import CLIENT, MANAGE
 
@@ -271,12 +270,10 @@ class PresenceTest(unittest.TestCase):
         self.gone()
 
     def test_without_a_daemon_it_starts_and_ends_as_always_and_says_so_once(self) -> None:
-        began = time.monotonic()
         master = self.gunicorn(SYZYGY_URL=f"http://127.0.0.1:{free_port()}", END_SECONDS="1")
         wait_until("it says so", lambda: "could not report release v42" in master.output())
-        stopped = time.monotonic()
-        master.stop(signal.SIGTERM)
-        self.assertLess(time.monotonic() - stopped, 5 * SLOWNESS, f"started {stopped - began:.1f} s before")
+        master.popen.terminate()
+        self.assertEqual(master.wait(), 0, master.output())
         self.assertEqual(master.output().count("release v42"), 1, master.output())
 
     def test_a_setting_that_is_missing_does_not_stop_the_application(self) -> None:

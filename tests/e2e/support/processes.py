@@ -89,7 +89,7 @@ class Process:
     def stop(self, signal: int) -> None:
         """Sends a signal and waits for the end; a process that takes longer than 20 s (on a slow machine: longer) for it is killed."""
         if self.running():
-            os.kill(self.popen.pid, signal)
+            self.popen.send_signal(signal)
             try:
                 self.popen.wait(20 * SLOWNESS)
             except subprocess.TimeoutExpired:
