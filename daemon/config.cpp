@@ -418,11 +418,13 @@ struct StoreFlags {
   CLI::App* check;
   CLI::App* migrate;
   CLI::App* reopen;
+  CLI::App* upgrade;
   CLI::App* store;
 
   [[nodiscard]] StoreCommand::Kind chosen() const {
     if (check->parsed()) return StoreCommand::Kind::kCheck;
     if (migrate->parsed()) return StoreCommand::Kind::kMigrate;
+    if (upgrade->parsed()) return StoreCommand::Kind::kUpgrade;
     return reopen->parsed() ? StoreCommand::Kind::kReopen : StoreCommand::Kind::kNone;
   }
 
@@ -432,12 +434,12 @@ struct StoreFlags {
     const std::vector<std::string> given = store->remaining();
     return (given.empty() ? "store requires a subcommand"
                           : fmt::format("unknown store subcommand \"{}\"", given.front())) +
-           ": use check, migrate or reopen. See syzygyd store --help.";
+           ": use check, upgrade, migrate or reopen. See syzygyd store --help.";
   }
 };
 
 StoreFlags add_store_commands(CLI::App& app, StoreCommand& command) {
-  CLI::App* store = app.add_subcommand("store", "Check, migrate or reopen a store");
+  CLI::App* store = app.add_subcommand("store", "Check, upgrade, migrate or reopen a store");
   store->require_subcommand(1);
   StoreFlags flags{};
   flags.store = store;
@@ -470,6 +472,11 @@ Exit codes: 0 moved; 2 usage; 65 damaged or from a newer version; 69 unreachable
   flags.reopen->add_option("--store", command.store, "the store that was --from")->type_name(url)->required();
   flags.reopen->footer(
       "Use this only before a daemon has used the new store, because its changes are not copied back.");
+  flags.upgrade = store->add_subcommand("upgrade", "Let the daemons of a shared store use the newest record format");
+  flags.upgrade->add_option("--store", command.store, "the store that the daemons share")->type_name(url)->required();
+  flags.upgrade->footer(
+      "Run this once, after every syzygyd of the store is upgraded. The daemons can keep running. It cannot be undone, "
+      "and an older daemon then freezes the targets that it cannot read.");
   return flags;
 }
 

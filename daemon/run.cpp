@@ -34,6 +34,7 @@
 #include "daemon/target_gauges.h"
 #include "engine/engine.h"
 #include "engine/replay.h"
+#include "engine/store_format.h"
 #include "notify/notifier.h"
 #include "store/open.h"
 #include "transport/grpc/server.h"
@@ -122,8 +123,17 @@ class Daemon {
     if (auto here = refuse_if_moved(*store_); !here) return here;
     for (const std::string& text : store_->warnings()) log::warning(text, {{"part", "store"}});
 
+    const auto format = engine::settle_format(*store_);
+    if (!format) return std::unexpected(format.error());
+    if (*format < round::kRecordVersion) {
+      log::warning("the store keeps an older format, so that older daemons can read it",
+                   {{"format", std::to_string(*format)},
+                    {"hint", "once every syzygyd of this store is upgraded, run syzygyd store upgrade --store URL"}});
+    }
+
     engine::Options options;
     options.rounds = config_.rounds;
+    options.rounds.format = *format;
     options.barriers = config_.barriers;
     options.boot = random_id();
     options.waiters_max = config_.waiters_max;

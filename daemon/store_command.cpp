@@ -21,6 +21,8 @@
 #include "base/shell.h"
 #include "daemon/config.h"
 #include "daemon/run.h"
+#include "engine/store_format.h"
+#include "round/round.h"
 #include "store/open.h"
 
 namespace syzygy::daemon {
@@ -531,6 +533,9 @@ Result<Moved> move(Store& from, Store& to) {
   });
   if (!copied) return std::unexpected(copied.error());
   moved.records = *copied;
+  const auto format = engine::settle_format(from);
+  if (!format) return std::unexpected(format.error());
+  if (auto ok = engine::raise_format(to, *format); !ok) return std::unexpected(ok.error());
   if (auto ok = verify(from, to); !ok) return std::unexpected(ok.error());
   for (Store* store : {&from, &to}) {
     if (auto free = require_unused(*store); !free) return std::unexpected(free.error());
@@ -599,6 +604,23 @@ int reopen(const StoreCommand& command) {
   return 0;
 }
 
+// ---- store upgrade ----
+
+int upgrade(const StoreCommand& command) {
+  auto store = open_store(command.store);
+  if (!store) return failed(store.error());
+  const auto before = engine::settle_format(**store);
+  if (!before) return failed(before.error());
+  if (*before == round::kRecordVersion) {
+    fmt::print("{} already has format {}.\n", (*store)->describe(), *before);
+    return 0;
+  }
+  if (auto ok = engine::raise_format(**store, round::kRecordVersion); !ok) return failed(ok.error());
+  fmt::print("Raised the format of {} from {} to {}. Running daemons adopt it within their --poll interval.\n",
+             (*store)->describe(), *before, round::kRecordVersion);
+  return 0;
+}
+
 }  // namespace
 
 Result<void> refuse_if_moved(Store& store) {
@@ -632,6 +654,8 @@ int run_store_command(const StoreCommand& command) {
       return migrate(command);
     case StoreCommand::Kind::kReopen:
       return reopen(command);
+    case StoreCommand::Kind::kUpgrade:
+      return upgrade(command);
     case StoreCommand::Kind::kNone:
       break;
   }

@@ -1,4 +1,4 @@
-// store_command.h - `syzygyd store`: checks, migrates or reopens a store without a running daemon.
+// store_command.h - `syzygyd store`: checks, upgrades, migrates or reopens a store without going through a daemon.
 //
 // A migration marks both stores, under keys that no target uses, so that a daemon never serves an abandoned or
 // incomplete store (see refuse_if_moved()). Commands print results to stdout and errors to stderr, and return the exit
@@ -16,7 +16,7 @@ inline constexpr int kExitFound = 1;  // store check: a check failed
 inline constexpr int kExitBusy = 75;  // store migrate, reopen: a store is in use
 
 struct StoreCommand {
-  enum class Kind { kNone, kCheck, kMigrate, kReopen };
+  enum class Kind { kNone, kCheck, kMigrate, kReopen, kUpgrade };
   Kind kind = Kind::kNone;
   std::string store;  // --store
   std::string from;

@@ -178,6 +178,27 @@ paths:
                 $ref: "#/components/schemas/ConfirmResponse"
         default:
           $ref: "#/components/responses/Problem"
+  /v1/targets/{target}/begin-step:
+    post:
+      operationId: BeginStep
+      tags: [targets]
+      description: "The applier asks before it starts a step that is not pre-deploy. If the release gate is closed, the round ends with the steps before it."
+      parameters:
+        - $ref: "#/components/parameters/target"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/BeginStepRequest"
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/BeginStepResponse"
+        default:
+          $ref: "#/components/responses/Problem"
   /v1/targets/{target}/progress:
     post:
       operationId: Progress
@@ -1247,6 +1268,9 @@ components:
         onHold:
           type: boolean
           description: "the step only waits for opens_at, and needs no action"
+        yield:
+          type: boolean
+          description: "the gate has closed for the step that is running: stop it where that loses nothing, and call BeginStep again"
     GateMode:
       type: string
       description: "GATE_MODE_UNSPECIFIED: in a request: no change. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: reports what would block the round, but does not block it."
@@ -1266,6 +1290,12 @@ components:
         text:
           type: string
           description: "one sentence, for people"
+        unfinished:
+          type: boolean
+          description: "`step` belongs to a round that has not ended, and is not known to be applied"
+        release:
+          type: string
+          description: "for KIND_LACKS_APPLIED: a name under which the daemon knows the release; empty: none"
     Compatibility.Kind:
       type: string
       description: "KIND_UNKNOWN_HISTORY: no client has listed the applied migrations. KIND_UNKNOWN_RELEASE: no client has listed the release's migrations. KIND_CHECKSUM_DIFFERS: a different migration is applied under the ID `step`. KIND_LACKS_APPLIED: the release lacks `step`, which is not pre-deploy and is applied or being applied. KIND_NEEDS_PENDING: the release ships `step`, which is not applied and not known to be post-deploy."
@@ -1934,6 +1964,47 @@ components:
           $ref: "#/components/schemas/Target"
         leaseLeft:
           $ref: "#/components/schemas/Duration"
+    BeginStepRequest:
+      type: object
+      properties:
+        request:
+          $ref: "#/components/schemas/RequestId"
+        target:
+          type: string
+        roundId:
+          type: string
+        token:
+          type: string
+          pattern: "^[0-9]+$"
+        stepIndex:
+          type: integer
+          minimum: 0
+          description: "every earlier step of the plan is applied, and nothing is running"
+        backfill:
+          type: boolean
+          description: "the step only changes rows, in batches"
+        afterBackfills:
+          type: array
+          items:
+            type: string
+          description: "IDs of the backfills whose result the step depends on; at most 256"
+    BeginStepResponse:
+      type: object
+      properties:
+        verdict:
+          description: "PROCEED: start the step. WAIT: ask again in a second. STOP: do not start it; the round is SUPERSEDED, or the caller is no longer its applier."
+          allOf:
+            - $ref: "#/components/schemas/Verdict"
+        notice:
+          type: string
+          description: "why the step may not start, for people"
+        target:
+          description: "with STOP"
+          allOf:
+            - $ref: "#/components/schemas/Target"
+        revision:
+          type: string
+          pattern: "^[0-9]+$"
     ProgressRequest:
       type: object
       properties:
@@ -2322,6 +2393,12 @@ components:
         newName:
           type: boolean
           description: "allows `exempt` for a party that the target does not know yet"
+        confirmBackfill:
+          type: string
+          description: "the ID of a backfill whose rows are correct although an older release has run since it began"
+        compatibleWithApplied:
+          type: string
+          description: "a release name: like `compatible`, but only for the migrations that are already applied"
     SetGateResponse:
       type: object
       properties:
@@ -2344,11 +2421,18 @@ components:
         record:
           type: boolean
           description: "also record `manifest` as the set of `release`, if the caller has the party role"
+        applied:
+          description: "check `manifest` against this history instead of the daemon's. Nothing is recorded then"
+          allOf:
+            - $ref: "#/components/schemas/AppliedSteps"
     CheckReleaseResponse:
       type: object
       properties:
         compatibility:
           $ref: "#/components/schemas/Compatibility"
+        usedApplied:
+          type: boolean
+          description: "false: the request had no `applied`, or the daemon is older and ignored it"
     GetTargetResponse:
       type: object
       properties:
@@ -2400,6 +2484,18 @@ components:
         notReady:
           type: string
           description: "why the daemon is not ready, e.g. a read-only store; empty: it is ready"
+        storeFormat:
+          type: integer
+          minimum: 0
+          description: "the highest record format that this daemon writes to its store; 0: an older daemon"
+        newestFormat:
+          type: integer
+          minimum: 0
+          description: "the format after `syzygyd store upgrade`"
+        frozenTargets:
+          type: integer
+          minimum: 0
+          description: "targets that this daemon cannot read or change, whether or not they are listed"
     WatchTargetResponse:
       type: object
       properties:

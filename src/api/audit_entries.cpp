@@ -30,7 +30,7 @@ struct CallOf {
   }
   access::Call operator()(const round::SetGate&) const { return access::Call::kSetGate; }
   template <OneOf<round::Join, round::Renew, round::Confirm, round::Progressed, round::Report, round::Vote,
-                  round::Attend, round::RegisterRelease>
+                  round::Attend, round::RegisterRelease, round::BeginStep>
                 C>
   access::Call operator()(const C& /*command*/) const {
     return access::Call::kTakePart;
@@ -100,13 +100,16 @@ struct DetailOf {
               ? "expires silent instances after " + std::to_string(c.expire_after->count() / 1'000) + " s"
               : "turns off the expiry of silent instances");
     }
-    if (!c.compatible.empty()) {
+    if (c.compatible_scope == round::CompatibleScope::kAppliedSteps) {
+      add("declares " + c.compatible + " compatible with the applied migrations");
+    } else if (!c.compatible.empty()) {
       add(c.compatible_scope == round::CompatibleScope::kNone       ? "ends the compatibility of " + c.compatible
           : c.compatible_scope == round::CompatibleScope::kAllSteps ? "declares " + c.compatible + " always compatible"
                                                                     : "declares " + c.compatible + " compatible");
     }
     if (!c.confirm_gone.empty()) add("confirms that " + c.confirm_gone + " is gone");
     if (c.confirm_unreported) add("confirms that old code without a sidecar has stopped");
+    if (!c.confirm_backfill.empty()) add("confirms the rows of backfill " + c.confirm_backfill.value);
     if (!c.forget.value.empty()) add("forgets the reports of " + c.forget.value);
     if (!c.exempt.value.empty()) {
       add((c.exempt_for.count() > 0 ? "exempts " : "ends the exemption of ") + c.exempt.value);
@@ -119,15 +122,10 @@ struct DetailOf {
   }
 };
 
-// Removes the scheme from gRPC's "ipv4:127.0.0.1:50000".
-std::string plain_address(const std::string& address) {
-  return address.starts_with("ipv4:") || address.starts_with("ipv6:") ? address.substr(5) : address;
-}
-
 access::AuditEntry begun_by(const Caller& caller, const std::string& target) {
   access::AuditEntry entry;
   entry.identity = caller.identity ? caller.identity->name : "";
-  entry.address = clean_text(plain_address(caller.address), kLabelBytesMax);
+  entry.address = caller.plain_address();
   entry.target = target;
   return entry;
 }

@@ -271,6 +271,11 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
       break;
     case State::kSuperseded:
       out.since = r.ended_at;
+      if (round::was_stopped(r) && *r.remaining_from < r.plan.steps.size()) {
+        out.text =
+            "Stopped before " + step_called(record, r, r.plan.steps[*r.remaining_from].id) + ", which stays pending.";
+        break;
+      }
       out.text = r.prefix > 0 && r.prefix <= r.plan.steps.size()
                      ? "Superseded: only the migrations up to " +
                            step_called(record, r, r.plan.steps[r.prefix - 1].id) + " can be applied now."

@@ -97,6 +97,8 @@ class Gathering {
     }
     if (!live.empty()) out_.text += " Finish the rollout in " + names_of(live) + ".";
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
+    const StepId& backfill = gate.stale_backfill;
+    if (!backfill.empty()) out_.attention = Attention::kNeedsSomebody;
     const bool expires = record_.gate.expire_after.count() > 0;
     if (!silent.empty() && expires) out_.text += " Silent instances expire without any action.";
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
@@ -111,6 +113,10 @@ class Gathering {
     }
     for (const PartyName& party : first_few(gate.blind)) {
       offer({"exempt", party.value, "--for", "24h"}, "After checking that no old code is running in " + party.value);
+    }
+    if (!backfill.empty()) {
+      offer({"gate", "--confirm-backfill", backfill.value},
+            "After running the statement of " + backfill.value + " again, or checking that no row needs it");
     }
     if (gate.unconfirmed) {
       offer({"confirm-gone", "--unreported"}, "After checking that the previous release has stopped in every region");

@@ -11,6 +11,7 @@
 #include "api/audit_entries.h"
 #include "api/redaction.h"
 #include "base/name.h"
+#include "round/format.h"
 
 namespace syzygy::api {
 namespace {
@@ -62,6 +63,15 @@ bool is_rejection(const Error& error) {
          error.code == ErrorCode::kInvalidArgument || error.reason == "PRESENCES_LIMIT";
 }
 
+// Each connection has another port, which would make one caller look like many.
+std::string without_port(const std::string& address) {
+  const std::size_t colon = address.rfind(':');
+  const bool has_port =
+      colon != std::string::npos && colon > 0 &&
+      (address.find(':') == colon || address[colon - 1] == ']' || address.substr(0, colon).ends_with("%5D"));
+  return has_port ? address.substr(0, colon) : address;
+}
+
 bool sees(const Caller& caller, std::string_view name) { return !caller.identity || caller.identity->sees(name); }
 
 std::unexpected<Error> keeps_no_activity() {
@@ -70,6 +80,11 @@ std::unexpected<Error> keeps_no_activity() {
 }
 
 }  // namespace
+
+std::string Caller::plain_address() const {
+  return clean_text(address.starts_with("ipv4:") || address.starts_with("ipv6:") ? address.substr(5) : address,
+                    kLabelBytesMax);
+}
 
 void Service::submit(const Caller& caller, const std::string& target, round::Command command,
                      Done<engine::TargetAnswer> done) {
@@ -80,9 +95,10 @@ void Service::submit(const Caller& caller, const std::string& target, round::Com
   if (ok) sign(caller, command);
   if (ok) ok = check(name, command, engine_.options().rounds);
   if (const auto* attend = std::get_if<round::Attend>(&command); attend != nullptr && !attend->ended) {
-    done = [this, target, party = attend->party.value, done = std::move(done)](Result<engine::TargetAnswer> answer) {
+    done = [this, caller, target, party = attend->party.value,
+            done = std::move(done)](Result<engine::TargetAnswer> answer) {
       const Error* error = !answer ? &answer.error() : answer->reply.error ? &*answer->reply.error : nullptr;
-      if (error != nullptr && is_rejection(*error)) note_rejected_report(target, party);
+      if (error != nullptr && is_rejection(*error)) note_rejected_report(caller, target, party);
       done(std::move(answer));
     };
   }
@@ -115,18 +131,25 @@ void Service::submit(const Caller& caller, const std::string& target, round::Com
   });
 }
 
-void Service::note_rejected_report(const std::string& target, const std::string& party) {
+void Service::note_rejected_report(const Caller& caller, const std::string& target, const std::string& party) {
   if (!check_target(target) || !check_name("party", party)) return;
   if (!rejections_.admit(target + '\n' + party, std::chrono::steady_clock::now())) return;
-  engine_.submit(TargetName{target}, round::RejectedReport{PartyName{party}}, [](const auto&) {});
+  engine_.submit(TargetName{target}, round::RejectedReport{PartyName{party}, without_port(caller.plain_address())},
+                 [](const auto&) {});
 }
 
 void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round::Compatibility> done) {
   auto ok = authorise(caller, access::Call::kRead, query.target);
   if (ok && query.manifest) ok = check_manifest(*query.manifest);
   if (ok && (!query.manifest || !query.release.empty())) ok = check_release_name(query.release);
+  if (ok && query.applied) ok = check_applied(query.manifest.has_value(), *query.applied);
   if (!ok) return done(std::unexpected(std::move(ok.error())));
-  if (query.record && query.manifest && !query.release.empty() &&
+  if (const std::size_t format = engine_.health().format; format < round::kFormatOfReleaseSets) {
+    Error error = round::format_too_old("checking a release without its database", round::kFormatOfReleaseSets, format);
+    error.code = ErrorCode::kUnimplemented;  // as from a daemon of that format, which released clients expect
+    return done(std::unexpected(std::move(error)));
+  }
+  if (query.record && !query.applied && query.manifest && !query.release.empty() &&
       authorise(caller, access::Call::kTakePart, query.target)) {
     return submit(caller, query.target, round::RegisterRelease{query.release, *std::move(query.manifest)},
                   [release = query.release, done = std::move(done)](Result<engine::TargetAnswer> answer) {
@@ -140,6 +163,7 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
       [query = std::move(query), done = std::move(done)](Result<engine::TargetStatePtr> state) {
         if (!state) return done(std::unexpected(std::move(state.error())));
         const round::Record& record = (*state)->record;
+        if (query.applied) return done(round::compatibility(record, *query.manifest, *query.applied));
         done(query.manifest ? round::compatibility(record, *query.manifest)
                             : round::compatibility(record, query.release));
       });

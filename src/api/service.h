@@ -29,6 +29,9 @@ struct Caller {
   std::string address;      // for logs
   bool authorised = false;  // authenticated, or the daemon requires no authentication
   access::IdentityPtr identity = {};
+
+  // Printable, and without the scheme of gRPC's "ipv4:127.0.0.1:50000".
+  [[nodiscard]] std::string plain_address() const;
 };
 
 inline constexpr std::size_t kRequestBytesMax = 8 << 20;  // one request, on either port
@@ -44,6 +47,7 @@ struct ReleaseQuery {
   ReleaseName release;
   std::optional<round::Manifest> manifest;
   bool record = false;  // also register the manifest for the release, if the caller may take part
+  std::optional<std::vector<round::ListedStep>> applied = {};  // compare the manifest with this history instead
 };
 
 class Service {
@@ -59,7 +63,7 @@ class Service {
   void check_release(const Caller& caller, ReleaseQuery query, Done<round::Compatibility> done);
   // Records that an instance's report was refused, so that the release gate does not take its party for clear. The
   // names may come from an unauthenticated caller. submit() calls this itself.
-  void note_rejected_report(const std::string& target, const std::string& party);
+  void note_rejected_report(const Caller& caller, const std::string& target, const std::string& party);
 
   // With a wait of 0, returns the current state. Otherwise waits until the target has moved past (epoch, after).
   engine::WaitId get(const Caller& caller, const std::string& target, const std::string& epoch, Revision after,

@@ -264,13 +264,15 @@ struct Checker {
   }
   Checked operator()(round::SetGate& c) const {
     if (auto ok = request(c.request); !ok) return ok;
-    const bool names_one = !c.confirm_gone.empty() || !c.forget.empty() || !c.exempt.empty() || !c.compatible.empty();
+    const bool names_one = !c.confirm_gone.empty() || !c.forget.empty() || !c.exempt.empty() || !c.compatible.empty() ||
+                           !c.confirm_backfill.empty();
     if (!c.mode && !c.open && !c.close && !c.pause && !c.expire_after && !c.confirm_unreported && !names_one) {
       return refuse("FIELD_MISSING", "mode",
                     "nothing to set: give one of mode, open, close, pause, resume, expire_after, compatible, "
                     "confirm_gone, confirm_unreported, forget and exempt");
     }
     if (auto ok = optional_name("compatible", "release", c.compatible); !ok) return ok;
+    if (auto ok = optional_name("confirm_backfill", "step", c.confirm_backfill.value); !ok) return ok;
     if (c.compatible == "*") {
       return refuse("FIELD_INVALID", "compatible",
                     "the pattern * would match every release; give a name, or a prefix such as 'report-*'");
@@ -307,6 +309,18 @@ struct Checker {
     if (auto ok = token_given(c.token); !ok) return ok;
     c.reason = clean_text(c.reason, kTextBytesMax);
     return finding(c.finding);
+  }
+  Checked operator()(round::BeginStep& c) const {
+    if (auto ok = request(c.request); !ok) return ok;
+    if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
+    if (c.after_backfills.size() > round::kBackfillsMax) {
+      return refuse("FIELD_INVALID", "after_backfills",
+                    "after_backfills has more than " + std::to_string(round::kBackfillsMax) + " IDs; send the newest");
+    }
+    for (const StepId& id : c.after_backfills) {
+      if (auto ok = name("after_backfills", "step", id.value); !ok) return ok;
+    }
+    return token_given(c.token);
   }
   Checked operator()(round::Progressed& c) const {
     if (auto ok = name("round_id", "round", c.round.value); !ok) return ok;
@@ -438,6 +452,12 @@ std::string clean_lines(std::string_view text, std::size_t bytes_max) { return c
 Result<void> check_target(std::string_view target) { return name("target", "target", target); }
 
 Result<void> check_release_name(const ReleaseName& release) { return name("release", "release", release.value); }
+
+Result<void> check_applied(bool has_manifest, const std::vector<round::ListedStep>& applied) {
+  if (!has_manifest)
+    return refuse("FIELD_MISSING", "manifest", "manifest is required with applied; set both or neither");
+  return listed_steps("applied.steps", applied);
+}
 
 Result<void> check_manifest(const round::Manifest& value) { return manifest(value); }
 

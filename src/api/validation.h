@@ -33,6 +33,8 @@ std::string clean_text(std::string_view text, std::size_t bytes_max);
 std::string clean_lines(std::string_view text, std::size_t bytes_max);
 
 Result<void> check_target(std::string_view name);
+// A history to compare a manifest with.
+Result<void> check_applied(bool has_manifest, const std::vector<round::ListedStep>& applied);
 Result<void> check_release_name(const ReleaseName& release);
 Result<void> check_manifest(const round::Manifest& manifest);
 

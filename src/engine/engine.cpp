@@ -72,6 +72,7 @@ class EngineOfLanes final : public SteppedEngine {
   enum class Turns { kByThreads, kByHand };
   EngineOfLanes(Store& store, Options options, const Clock& time, Turns turns)
       : store_(store), options_(std::move(options)), time_(time), turns_(turns) {
+    counters_->format = options_.rounds.format;
     const std::size_t lanes = std::max<std::size_t>(1, options_.lanes);
     const auto liveness = std::make_shared<StoreLiveness>(store_.shared());
     for (std::size_t i = 0; i < lanes; ++i) {
@@ -353,6 +354,7 @@ Health EngineOfLanes::health() const {
   health.epoch = store_.epoch();
   health.frozen_targets = counters_->frozen.load();
   health.resynchronising_targets = counters_->resynchronising.load();
+  health.format = counters_->format.load();
   if (!running()) {
     health.why = "the daemon is starting or shutting down";
     return health;

@@ -92,7 +92,8 @@ struct Health {
   std::string store;   // describe()
   std::string epoch;
   std::size_t frozen_targets = 0;
-  std::size_t resynchronising_targets = 0;  // among those in memory, which includes all with waiters
+  std::size_t resynchronising_targets = 0;     // among those in memory, which includes all with waiters
+  std::size_t format = round::kRecordVersion;  // the highest that this daemon writes (store_format.h)
 };
 
 // Counters and timings, for /metrics: read at any time from any thread.

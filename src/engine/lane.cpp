@@ -6,6 +6,7 @@
 
 #include "base/kill_point.h"
 #include "engine/planted.h"
+#include "engine/store_format.h"
 
 namespace syzygy::engine {
 namespace {
@@ -17,6 +18,8 @@ constexpr int kAttemptsMax = 50;
 constexpr int kEvictionsPerTurn = 64;
 // The minimum delay before repeating a wake-up that changed nothing.
 constexpr Duration kIdleWake{100};
+// A sidecar's attempt to report outlasts a shorter stall.
+constexpr Duration kReportPatience{5'000};
 
 std::string commit_of(const Listed& listed) { return listed.version.epoch + listed.version.commit; }
 
@@ -112,6 +115,8 @@ std::string Lane::trouble() const {
 round::Settings Lane::rounds() const {
   round::Settings rounds = options_.rounds;
   rounds.quiet_until = quiet_until_;
+  rounds.outage_ended = outage_ended_;
+  rounds.format = counters_->format.load(std::memory_order_relaxed);
   return rounds;
 }
 
@@ -157,6 +162,7 @@ void Lane::turn_at(std::optional<Steady> expected) {
   boot_now_ = time_.boot();
   // This thread was paused, so it may have missed renewals that arrived in time.
   if (expected && steady_now_ > *expected + ClockWatch::kTolerance) grace_due_ = true;
+  if (expected && steady_now_ > *expected + kReportPatience) outage_ended_ = Instant{};
   turn();
   items_.clear();
   // This turn took long, and meanwhile there may be renewals in the mailbox that came in time.
@@ -393,7 +399,10 @@ bool Lane::store_is_up() {
   // The store's clock and the boot clock both run during a suspend, so neither reveals one. Check after reading now_,
   // so that now_ cannot include an undetected suspend.
   const Duration awake = std::chrono::duration_cast<Duration>(time_.steady().time_since_epoch());
-  if (sleep_.stepped(time_.boot(), awake)) grace_due_ = true;
+  if (sleep_.stepped(time_.boot(), awake)) {
+    grace_due_ = true;
+    outage_ended_ = Instant{};
+  }
   const auto look = look_time();
   if (down_since_ || (look && *look <= steady_now_)) {
     // Only a read proves that the store is available; its clock does not.
@@ -402,6 +411,7 @@ bool Lane::store_is_up() {
       return false;
     }
   }
+  notice_outage();
   if (down_since_) {
     if (steady_now_ - *down_since_ > ClockWatch::kTolerance) grace_due_ = true;
     down_since_ = std::nullopt;
@@ -416,6 +426,27 @@ bool Lane::store_is_up() {
     }
   }
   return true;
+}
+
+// Reports could not be stored before this daemon started, while it was paused, or while the store was unavailable. The
+// store's other lanes may be the only ones that saw that.
+void Lane::notice_outage() {
+  const Duration gap_ended = liveness_->seen_since(kReportPatience + options_.poll, now_at_boot_);
+  if (std::exchange(gap_ended_, gap_ended) != gap_ended && now_at_boot_ - gap_ended < options_.rounds.report_retry &&
+      outage_ended_ != Instant{}) {
+    outage_ended_ = std::max(outage_ended_, now_ - std::max(now_at_boot_ - gap_ended, Duration{0}));
+  }
+  if (outage_ended_ == Instant{} || down_since_) outage_ended_ = now_;
+  outage_ended_ = std::min(outage_ended_, now_);  // the store's clock may have jumped back
+}
+
+void Lane::learn_format(Moved moved) {
+  const auto loaded = read(moved.key);
+  if (!loaded) {
+    store_failed(loaded.error());
+    return look_again(std::move(moved));
+  }
+  if (*loaded) counters_->raise_format(parse_format((*loaded)->bytes));
 }
 
 // If the store failed over or was reset, acknowledged writes may be missing. Compare every cached record, and pause
@@ -467,6 +498,10 @@ void Lane::look_at_moved() {
       moved_.insert(moved_.end(), std::make_move_iterator(moved.begin() + static_cast<std::ptrdiff_t>(i)),
                     std::make_move_iterator(moved.end()));
       return;
+    }
+    if (moved[i].key == kFormatKey) {
+      learn_format(std::move(moved[i]));
+      continue;
     }
     Slot* slot = slot_of(moved[i].key);
     if (slot == nullptr || slot->frozen()) continue;

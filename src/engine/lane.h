@@ -182,6 +182,8 @@ class Lane final : public LaneSide {
   bool store_is_up();
   Result<std::optional<Loaded>> read(const std::string& key);
   void suspect();
+  void notice_outage();
+  void learn_format(Moved moved);
   void look_at_moved();
   void give_grace();
   void pass_grace_on(Slot& slot);
@@ -204,8 +206,10 @@ class Lane final : public LaneSide {
 
   Store& store_;
   const Options options_;
-  std::string life_;     // the store's epoch and lineage, as last seen
-  Instant quiet_until_;  // elections are paused until then, because life_ changed
+  std::string life_;                      // the store's epoch and lineage, as last seen
+  Instant quiet_until_;                   // elections are paused until then, because life_ changed
+  Instant outage_ended_;                  // see round::Settings. 0: it ends at the next contact with the store
+  Duration gap_ended_ = Duration::min();  // of the last gap in liveness_ that outage_ended_ accounts for
   const Clock& time_;
   const std::shared_ptr<Counters> counters_;
   const std::shared_ptr<StoreLiveness> liveness_;

@@ -19,7 +19,7 @@ namespace syzygy::engine {
 namespace {
 
 constexpr std::string_view kMagic = "syzygy-replay";
-constexpr std::uint64_t kReplayVersion = 2;  // 2: quiet_until
+constexpr std::uint64_t kReplayVersion = 3;  // 2: quiet_until; 3: outage_ended, format
 constexpr std::uint64_t kCommandsMax = 10'000'000;
 
 // The settings in one list each, read and written by the same visit: a new one is added here once.
@@ -28,7 +28,7 @@ void each_number(Settings& s, Visit visit) {
   if constexpr (requires { s.lock_delay_unfenced; }) {
     visit(s.lease), visit(s.lease_max), visit(s.lease_unfenced), visit(s.lock_delay_unfenced), visit(s.linger);
     visit(s.decline), visit(s.wait_default), visit(s.parties_max), visit(s.members_max), visit(s.gathering_max);
-    visit(s.lingering_max), visit(s.requests_max), visit(s.quiet_until);
+    visit(s.lingering_max), visit(s.requests_max), visit(s.quiet_until), visit(s.outage_ended), visit(s.format);
   } else {
     visit(s.lease), visit(s.lease_max), visit(s.linger), visit(s.parties_max), visit(s.arrivals_max);
   }
@@ -55,9 +55,9 @@ std::unexpected<Error> corrupt() {
 
 std::string_view name_of(const round::Command& command) {
   static constexpr std::string_view kNames[] = {
-      "Join",         "Renew",         "Confirm",         "Progressed",    "Report", "Leave",  "SeverRound",
-      "ResolveBegin", "ResolveFinish", "SetTarget",       "Tick",          "Grace",  "Remind", "Vote",
-      "Attend",       "SetGate",       "RegisterRelease", "RejectedReport"};
+      "Join",         "Renew",         "Confirm",         "Progressed",     "Report",   "Leave",  "SeverRound",
+      "ResolveBegin", "ResolveFinish", "SetTarget",       "Tick",           "Grace",    "Remind", "Vote",
+      "Attend",       "SetGate",       "RegisterRelease", "RejectedReport", "BeginStep"};
   static_assert(std::size(kNames) == std::variant_size_v<round::Command>);
   return kNames[command.index()];
 }

@@ -120,6 +120,7 @@ Result<void> TargetSlot::take(std::optional<Loaded> loaded, bool hinted) {
     readable = decoded.has_value();
     if (readable) {
       record = *std::move(decoded);
+      lane_.counters().raise_format(round::format_of(loaded->bytes));
     } else {
       freeze(decoded.error().message);
       outcome = std::unexpected(std::move(decoded.error()));

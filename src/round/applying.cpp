@@ -16,11 +16,6 @@ Reply answer(Verdict verdict, const Round& round) {
   return reply;
 }
 
-// Invariant 16: only the granted incarnation, and only under its current token.
-bool holds_grant(const Round& round, const IncarnationId& incarnation, Token token) {
-  return round.grant && round.grant->incarnation == incarnation && round.grant->token == token;
-}
-
 void decline(Draft& draft, const IncarnationId& incarnation) {
   const Instant until = draft.now + draft.settings.decline;
   for (Round& round : draft.record.rounds) {
@@ -120,9 +115,15 @@ Reply assess_first_claim(Draft& draft, Round& round, const Confirm& confirm) {
   return answer(Verdict::kStop, round);
 }
 
-// Resumes if the claimer has the remaining steps, or leaves them to a member that does. Otherwise the round fails.
+// Resumes if the claimer has the remaining steps, or leaves them to a member that does. Otherwise they stay pending.
 Reply resume(Draft& draft, Round& round, const Confirm& confirm, std::size_t from) {
   const Grant grant = *round.grant;
+  // Instances may start while a fenced applier is lost, and a released client would not ask before its steps.
+  const GateView gate = look_at_gate(draft.record, round, draft.now, from);
+  if (gate.shut && !round.plan.opaque && !PLANTED(recovery_skips_gate)) {
+    stop_at_gate(draft, round, from, gate);
+    return answer(Verdict::kStop, round);
+  }
   if ((!grant.settle || PLANTED(settler_applies)) && holds_from(round, grant.incarnation) <= from)
     return proceed(draft, round, confirm, from);
   const bool another_has_them = std::ranges::any_of(round.members, [&](const Member& member) {
@@ -135,11 +136,13 @@ Reply resume(Draft& draft, Round& round, const Confirm& confirm, std::size_t fro
         round, grant.party.value + " lacks step " + round.plan.steps.at(from).id.value + ", which another party has");
     return answer(Verdict::kStop, round);
   }
-  return conclude(draft, round, State::kFailed,
-                  found_under(grant,
-                              lost_applier(round) + " was lost before step " + round.plan.steps.at(from).id.value +
-                                  ", and no waiting party has that step; " + listed(confirm.finding.committed),
-                              confirm.finding));
+  std::string why = lost_applier(round) + " was lost before step " + round.plan.steps.at(from).id.value +
+                    ", and no waiting party has that step; " + listed(confirm.finding.committed);
+  if (round.plan.opaque) {  // its tool may have done a part of the work
+    return conclude(draft, round, State::kFailed, found_under(grant, std::move(why), confirm.finding));
+  }
+  draft.stop(round, from, std::move(why));
+  return answer(Verdict::kStop, round);
 }
 
 // "Applier lost": a run reached APPLYING before this claim.
@@ -197,6 +200,10 @@ Reply assess_lost_run(Draft& draft, Round& round, const Confirm& confirm) {
 }
 
 }  // namespace
+
+bool holds_grant(const Round& round, const IncarnationId& incarnation, Token token) {
+  return round.grant && round.grant->incarnation == incarnation && round.grant->token == token;
+}
 
 Reply on_confirm(Draft& draft, const Confirm& confirm) {
   Round* round = draft.find(confirm.round);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "round/format.h"
 #include "round/gate.h"
 #include "round/planted.h"
 #include "round/rules.h"
@@ -68,6 +69,7 @@ bool is_replaced(const Record& record, const Join& join) {
 }
 
 bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked) {
+  if (draft.settings.format < kFormatOfReleaseSets) return true;
   Record& record = draft.record;
   Ballot ballot;
   ballot.voter = std::move(voter);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "round/annex.h"
 #include "round/fields.h"
 
 namespace syzygy::round {
@@ -9,8 +10,8 @@ namespace {
 
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
 // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity;
-// 7: release sets
-constexpr std::uint64_t kCommandVersion = 7;
+// 7: release sets; 8: the gate before each step
+constexpr std::uint64_t kCommandVersion = 8;
 
 std::unexpected<Error> corrupt(std::string_view what) {
   return failure(ErrorCode::kDataLoss, "RECORD_CORRUPT",
@@ -105,20 +106,30 @@ std::uint64_t version_of(const Command& command) {
     return join->vote_for.count() != 0 || join->hold.count() != 0 || tells ? 5 : 3;
   }
   if (const auto* set = std::get_if<SetGate>(&command)) {
+    if (!set->confirm_backfill.empty() || set->compatible_scope == CompatibleScope::kAppliedSteps) return 8;
     const bool declares = !set->compatible.empty() || set->compatible_scope != CompatibleScope::kKnownSteps;
     return set->confirm_unreported || set->close || set->pause || set->expire_after || declares ? 7 : 5;
   }
-  if (std::holds_alternative<RegisterRelease>(command) || std::holds_alternative<RejectedReport>(command)) return 7;
+  if (const auto* rejected = std::get_if<RejectedReport>(&command)) return rejected->address.empty() ? 7 : 8;
+  if (std::holds_alternative<BeginStep>(command)) return 8;
+  if (std::holds_alternative<RegisterRelease>(command)) return 7;
   return std::holds_alternative<Vote>(command) || std::holds_alternative<Attend>(command) ? 5 : 3;
 }
 
 }  // namespace
 
-std::string encode(const Record& record) { return encode_versioned(version_of(record), record); }
+std::string encode(const Record& record) {
+  const Record packed = pack_annex(record);
+  return encode_versioned(version_of(packed), packed);
+}
+
+std::uint64_t format_of(std::string_view bytes) { return Reader(bytes).number(); }
+
 Result<Record> decode(std::string_view bytes) {
   auto record = decode_versioned<Record>("record", kRecordVersion, bytes);
-  const std::uint64_t version = Reader(bytes).number();
+  const std::uint64_t version = format_of(bytes);
   if (record && version > 1 && version != version_of(*record)) return corrupt("record");
+  if (record && !unpack_annex(*record)) return corrupt("record");
   return record;
 }
 

@@ -11,12 +11,10 @@
 
 namespace syzygy::round {
 
-// 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity;
-// 6: release sets and ballots
-inline constexpr std::uint64_t kRecordVersion = 6;
-
 std::string encode(const Record& record);
 // Errors: kDataLoss, reasons RECORD_NEWER and RECORD_CORRUPT.
 Result<Record> decode(std::string_view bytes);
+// The version of an encoded record, which may be newer than this daemon reads.
+std::uint64_t format_of(std::string_view bytes);
 
 }  // namespace syzygy::round

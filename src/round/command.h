@@ -121,6 +121,16 @@ struct Confirm {
   std::string reason;  // kDeclined
 };
 
+// The applier asks whether it may start a step. The steps before it are applied, and nothing is running.
+struct BeginStep {
+  RequestId request;
+  RoundId round;
+  Token token;
+  std::uint32_t step_index = 0;
+  bool backfill = false;
+  std::vector<StepId> after_backfills = {};  // whose result the step depends on
+};
+
 struct Progressed {
   RoundId round;
   IncarnationId incarnation;
@@ -230,6 +240,7 @@ struct Attend {
 // The daemon refused a report that claimed to be from this party. Only the service submits it.
 struct RejectedReport {
   PartyName party;
+  std::string address = {};  // of the caller
 };
 
 // Records which migrations a release ships.
@@ -238,7 +249,7 @@ struct RegisterRelease {
   Manifest manifest;
 };
 
-enum class CompatibleScope : std::uint8_t { kKnownSteps, kAllSteps, kNone };
+enum class CompatibleScope : std::uint8_t { kKnownSteps, kAllSteps, kNone, kAppliedSteps };
 
 // An operator's change to the release gate.
 struct SetGate {
@@ -257,7 +268,8 @@ struct SetGate {
   std::optional<Duration> expire_after = {};
   std::string compatible = {};  // see ReleaseGate
   CompatibleScope compatible_scope = CompatibleScope::kKnownSteps;
-  bool known_only = false;  // an unknown target or party is refused. Not part of the request's encoding
+  bool known_only = false;       // an unknown target or party is refused. Not part of the request's encoding
+  StepId confirm_backfill = {};  // its rows are correct, although a release that lacks it has run
 };
 
 // Expires leases and deadlines, and retires lingering rounds. Every other command does this first.
@@ -277,8 +289,9 @@ struct Remind {
   Memory memory;
 };
 
-using Command = std::variant<Join, Renew, Confirm, Progressed, Report, Leave, SeverRound, ResolveBegin, ResolveFinish,
-                             SetTarget, Tick, Grace, Remind, Vote, Attend, SetGate, RegisterRelease, RejectedReport>;
+using Command =
+    std::variant<Join, Renew, Confirm, Progressed, Report, Leave, SeverRound, ResolveBegin, ResolveFinish, SetTarget,
+                 Tick, Grace, Remind, Vote, Attend, SetGate, RegisterRelease, RejectedReport, BeginStep>;
 
 // A stable encoding of the command's body, used for the digest of a request and in replay files.
 std::string encode(const Command& command);

@@ -21,61 +21,88 @@ StepId newest_applied(const Catalog& catalog, const StepSet& set) {
   return {};
 }
 
-// `names` are the releases that have this set.
-Compatibility compare(const Record& record, const Catalog& catalog, const StepSet& set, Instant registered_at,
-                      const std::vector<ReleaseName>& names) {
-  const auto declared_compatible = [&](const Step& lacked) {
-    return !names.empty() &&
-           std::ranges::none_of(names, [&](const ReleaseName& name) { return breaks(record, {}, lacked, {}, name); });
-  };
-  const StepId newest = newest_applied(catalog, set);
-  // A database that has passed the release's floor may have started from a baseline, and never runs the files below it.
-  const bool past_floor = !set.floor.empty() && std::ranges::any_of(catalog.steps, [&](const auto& step) {
-    return step.second.applied && compare_ids(step.first.id.value, set.floor.value) >= 0;
-  });
-  Compatibility worst;
-  const auto found = [&](Kind kind, const StepId& step) {
-    if (kind < worst.kind) worst = {kind, step};
-  };
-  for (const auto& [key, entry] : catalog.steps) {
-    if (entry.applied) {
-      // Only a later migration tells a release that has deleted the file from one that predates it.
-      const bool removed = entry.removed_at != Instant{} && entry.removed_at <= registered_at && !newest.empty() &&
-                           compare_ids(newest.value, key.id.value) > 0;
-      if (entry.stage == Stage::kPreDeploy || removed || catalog.contains_applied(set, key.id)) continue;
-      if (!declared_compatible({key.id, Direction::kUp, entry.stage, key.checksum})) found(Kind::kLacksApplied, key.id);
-    } else if (!set.lists(entry.number)) {
-      continue;
-    } else if (catalog.is_applied(key.id)) {
-      if (!catalog.contains_applied(set, key.id)) found(Kind::kChecksumDiffers, key.id);
-    } else if (entry.stage != Stage::kPostDeploy && !(past_floor && compare_ids(key.id.value, set.floor.value) <= 0)) {
-      found(Kind::kNeedsPending, key.id);
-    }
+// Compares one set of migrations with the history and with the round that holds the target.
+class Comparison {
+ public:
+  // `names` are the releases that have this set.
+  Comparison(const Record& record, const Catalog& catalog, const StepSet& set, Instant registered_at,
+             std::vector<ReleaseName> names)
+      : record_(record), catalog_(catalog), set_(set), registered_at_(registered_at), names_(std::move(names)) {}
+
+  Compatibility result() && {
+    compare_history();
+    if (const Round* running = holder(record_); running != nullptr && !running->plan.opaque) compare_round(*running);
+    if (worst_.kind == Kind::kLacksApplied && !names_.empty()) worst_.name = names_.front();
+    return std::move(worst_);
   }
-  if (const Round* running = holder(record); running != nullptr && !running->plan.opaque) {
-    for (const Step& step : running->plan.steps) {
-      if (step.stage == Stage::kPreDeploy || declared_compatible(step)) continue;
-      if (step.direction == Direction::kUp && !catalog.contains(set, key_of(step))) found(Kind::kLacksApplied, step.id);
-      if (step.direction == Direction::kDown && catalog.contains_applied(set, step.id)) {
-        found(Kind::kNeedsPending, step.id);
+
+ private:
+  void found(Kind kind, const StepId& step, StepState state = StepState::kApplied) {
+    if (kind < worst_.kind) worst_ = {kind, step, state};
+  }
+
+  // A backfill only changes rows, so a release can run without it.
+  [[nodiscard]] bool may_lack(const Step& step) const {
+    if (step.stage == Stage::kPreDeploy || record_.annex.backfills.contains(tag_of(step))) return true;
+    return !names_.empty() &&
+           std::ranges::none_of(names_, [&](const ReleaseName& name) { return breaks(record_, {}, step, {}, name); });
+  }
+
+  // The history may spell an ID differently: 0002 for 2. REQUIRES: it is applied.
+  [[nodiscard]] const StepId& as_applied(const StepId& id) const {
+    const auto is_applied = [](const auto& step) { return step.second.applied; };
+    return std::ranges::find_if(catalog_.steps.lower_bound({id, ""}), catalog_.steps.end(), is_applied)->first.id;
+  }
+
+  void compare_history() {
+    const StepId newest = newest_applied(catalog_, set_);
+    // A database that has passed the release's floor may have started from a baseline, and never runs the files below
+    // it.
+    const bool past_floor = !set_.floor.empty() && std::ranges::any_of(catalog_.steps, [&](const auto& step) {
+      return step.second.applied && compare_ids(step.first.id.value, set_.floor.value) >= 0;
+    });
+    for (const auto& [key, entry] : catalog_.steps) {
+      if (entry.applied) {
+        // Only a later migration tells a release that has deleted the file from one that predates it.
+        const bool removed = entry.removed_at != Instant{} && entry.removed_at <= registered_at_ && !newest.empty() &&
+                             compare_ids(newest.value, key.id.value) > 0;
+        if (entry.stage == Stage::kPreDeploy || removed || catalog_.contains_applied(set_, key.id)) continue;
+        if (!may_lack({key.id, Direction::kUp, entry.stage, key.checksum})) found(Kind::kLacksApplied, key.id);
+      } else if (!set_.lists(entry.number)) {
+        continue;
+      } else if (catalog_.is_applied(key.id)) {
+        if (!catalog_.contains_applied(set_, key.id)) found(Kind::kChecksumDiffers, as_applied(key.id));
+      } else if (entry.stage != Stage::kPostDeploy &&
+                 !(past_floor && compare_ids(key.id.value, set_.floor.value) <= 0)) {
+        found(Kind::kNeedsPending, key.id);
       }
     }
   }
-  return worst;
-}
 
-}  // namespace
+  void compare_round(const Round& running) {
+    for (std::size_t index = 0; index < running.plan.steps.size(); ++index) {
+      const Step& step = running.plan.steps[index];
+      const StepState state = state_of_step(record_, running, index);
+      const bool up = step.direction == Direction::kUp;
+      const bool conflicts = up ? !catalog_.contains(set_, key_of(step)) : catalog_.contains_applied(set_, step.id);
+      if (!conflicts || state == StepState::kPending || may_lack(step)) continue;
+      if (state != StepState::kUnknown) {
+        found(up ? Kind::kLacksApplied : Kind::kNeedsPending, step.id, state);
+      } else if (worst_.kind == Kind::kCompatible) {
+        found(Kind::kUnknownHistory, step.id, state);
+      }
+    }
+  }
 
-Compatibility compatibility(const Record& record, const ReleaseName& release) {
-  if (!record.catalog->has_history) return {Kind::kUnknownHistory, {}};
-  const Release* known = record.catalog->find(release);
-  if (known == nullptr || !known->exact) return {Kind::kUnknownRelease, {}};
-  return compare(record, *record.catalog, known->steps, known->registered_at, {release});
-}
+  const Record& record_;
+  const Catalog& catalog_;
+  const StepSet& set_;
+  const Instant registered_at_;
+  const std::vector<ReleaseName> names_;
+  Compatibility worst_;
+};
 
-Compatibility compatibility(const Record& record, const Manifest& manifest) {
-  if (!record.catalog->has_history) return {Kind::kUnknownHistory, {}};
-  Catalog catalog = *record.catalog;
+Compatibility compare_manifest(const Record& record, Catalog catalog, const Manifest& manifest) {
   const StepSet set = catalog.add(manifest, record.now);
   Instant registered_at = record.now;
   std::vector<ReleaseName> names;
@@ -84,13 +111,38 @@ Compatibility compatibility(const Record& record, const Manifest& manifest) {
     registered_at = std::min(registered_at, release.registered_at);
     names.push_back(name);
   }
-  return compare(record, catalog, set, registered_at, names);
+  return Comparison(record, catalog, set, registered_at, std::move(names)).result();
+}
+
+}  // namespace
+
+Compatibility compatibility(const Record& record, const ReleaseName& release) {
+  if (!record.catalog->has_history) return {Kind::kUnknownHistory, {}};
+  const Release* known = record.catalog->find(release);
+  if (known == nullptr || !known->exact) return {Kind::kUnknownRelease, {}};
+  return Comparison(record, *record.catalog, known->steps, known->registered_at, {release}).result();
+}
+
+Compatibility compatibility(const Record& record, const Manifest& manifest) {
+  if (!record.catalog->has_history) return {Kind::kUnknownHistory, {}};
+  return compare_manifest(record, *record.catalog, manifest);
+}
+
+Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history) {
+  Catalog catalog = *record.catalog;
+  catalog.set_history(history, record.order, record.now);
+  return compare_manifest(record, std::move(catalog), manifest);
 }
 
 std::string describe(const Compatibility& compatibility, const std::string& subject) {
   const std::string& step = compatibility.step.value;
+  const StepState state = compatibility.state;
   switch (compatibility.kind) {
     case Kind::kUnknownHistory:
+      if (state == StepState::kUnknown) {
+        return "the outcome of migration " + step + ", which may break " + subject +
+               ", is unknown: its applier was lost";
+      }
       return "the daemon does not know which migrations are applied; the next syzygy migrate reports them";
     case Kind::kUnknownRelease:
       return "the daemon does not know which migrations " + subject + " ships";
@@ -98,9 +150,12 @@ std::string describe(const Compatibility& compatibility, const std::string& subj
       return subject + " is incompatible with the schema: a different migration was applied as " + step;
     case Kind::kLacksApplied:
       return subject + " is incompatible with the schema: it lacks post-deploy migration " + step +
-             ", which is applied";
+             (state == StepState::kApplied   ? ", which is applied"
+              : state == StepState::kRunning ? ", which is running"
+                                             : ", which is about to run");
     case Kind::kNeedsPending:
-      return subject + " needs migration " + step + ", which is not applied";
+      return subject + " needs migration " + step +
+             (state == StepState::kApplied ? ", which is not applied" : ", which is being reverted");
     case Kind::kCompatible:
       break;
   }

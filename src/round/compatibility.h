@@ -5,13 +5,14 @@
 #include <string>
 
 #include "round/round.h"
+#include "round/step_state.h"
 
 namespace syzygy::round {
 
 struct Compatibility {
   // In the order in which they are checked.
   enum class Kind : std::uint8_t {
-    kUnknownHistory,   // no client has listed the target's history
+    kUnknownHistory,   // no client has listed the target's history, or the applier of `step` was lost
     kUnknownRelease,   // no client has listed the release's migrations
     kChecksumDiffers,  // a different migration is applied under the ID of one that the release ships
     kLacksApplied,     // it lacks an applied step that is not pre-deploy, or one that is being applied
@@ -20,12 +21,16 @@ struct Compatibility {
   };
   Kind kind = Kind::kCompatible;
   StepId step;
+  StepState state = StepState::kApplied;  // of a step that the release lacks
+  ReleaseName name = {};                  // of a release that lacks a step, if the daemon knows one
 
   [[nodiscard]] bool is_broken() const { return kind == Kind::kChecksumDiffers || kind == Kind::kLacksApplied; }
 };
 
 Compatibility compatibility(const Record& record, const ReleaseName& release);
 Compatibility compatibility(const Record& record, const Manifest& manifest);
+// Against a history that was just read from the database. Without a daemon, pass an empty record.
+Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history);
 
 // One sentence without a full stop. `subject` is "release v41", for example.
 std::string describe(const Compatibility& compatibility, const std::string& subject);

@@ -1,5 +1,7 @@
 #include "round/draft.h"
 
+#include <algorithm>
+
 #include "round/history.h"
 #include "round/last_outcome.h"
 #include "round/planted.h"
@@ -68,9 +70,25 @@ void Draft::conclude(Round& round, State to, Outcome outcome) {
     return;
   }
   settle_time(round);
-  learn_outcome(*this, round);
+  const std::size_t steps = round.plan.steps.size();
+  learn_outcome(*this, round,
+                to == State::kSucceeded ? steps : std::min<std::size_t>(round.outcome->steps_done, steps));
   if (to != State::kSucceeded) return;
   if (round.plan.opaque) record.opaque_applied[round.plan.stage] = round.hash;
+  learn_success(round);
+}
+
+void Draft::stop(Round& round, std::size_t done, std::string why) {
+  end(round, State::kSuperseded, std::move(why));
+  if (!broken.empty()) return;
+  round.remaining_from = done;
+  learn_outcome(*this, round, done);
+  Round applied = round;
+  applied.plan.steps.resize(done);
+  learn_success(applied);
+}
+
+void Draft::learn_success(const Round& round) {
   learn_history(record, round);
   for (Round& other : record.rounds) {
     if (other.state == State::kGathering && !PLANTED(shared_step_kept) && shares_a_step(other.plan, round.plan)) {

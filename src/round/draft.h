@@ -37,6 +37,10 @@ class Draft {
   // Ends a gathering round without an outcome: EXPIRED, DISSOLVED or SUPERSEDED.
   void end(Round& round, State to, std::string why);
 
+  // Ends a round between two steps, as SUPERSEDED: the first `done` are applied, and the others stay pending.
+  // REQUIRES: it has a last run, of which nothing is running.
+  void stop(Round& round, std::size_t done, std::string why);
+
   // Ends the grant, if any, and moves to RECOVERING.
   void recover(Round& round, std::string why);
 
@@ -48,6 +52,7 @@ class Draft {
 
  private:
   void settle_time(Round& round);
+  void learn_success(const Round& round);
 };
 
 // Far above any number of break-glass increments, and far below overflow.

@@ -187,6 +187,14 @@ void fields(Io& io, Resync& v) {
   io(v.since, v.until, v.why, v.seen);
 }
 template <class Io>
+void fields(Io& io, StartedBackfill& v) {
+  io(v.since, v.holds);
+}
+template <class Io>
+void fields(Io& io, Annex& v) {
+  io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers);
+}
+template <class Io>
 void fields(Io& io, Record& v) {
   io(v.target, v.revision, v.token, v.generation, v.order, v.now, v.binding, v.pin, v.excuses, v.visits);
   // The retired round, the known history and the step names are encoded before the rounds, as rounds whose linger time
@@ -287,6 +295,7 @@ template <class Io>
 void fields(Io& io, SetGate& v) {
   io(v.request, v.actor, v.reason, v.mode, v.open, v.confirm_gone, v.forget, v.exempt, v.exempt_for);
   if (io.version >= 7) io(v.confirm_unreported, v.close, v.pause, v.expire_after, v.compatible, v.compatible_scope);
+  if (io.version >= 8) io(v.confirm_backfill);
 }
 template <class Io>
 void fields(Io& io, RegisterRelease& v) {
@@ -295,6 +304,11 @@ void fields(Io& io, RegisterRelease& v) {
 template <class Io>
 void fields(Io& io, RejectedReport& v) {
   io(v.party);
+  if (io.version >= 8) io(v.address);
+}
+template <class Io>
+void fields(Io& io, BeginStep& v) {
+  io(v.request, v.round, v.token, v.step_index, v.backfill, v.after_backfills);
 }
 template <class Io>
 void fields(Io& io, Renew& v) {
@@ -362,7 +376,7 @@ constexpr Finding::Kind last_of(Finding::Kind) { return Finding::Kind::kUnknown;
 constexpr EventKind last_of(EventKind) { return EventKind::kReleaseHeard; }
 constexpr Activity::Kind last_of(Activity::Kind) { return Activity::Kind::kReconnecting; }
 constexpr GateMode last_of(GateMode) { return GateMode::kOff; }
-constexpr CompatibleScope last_of(CompatibleScope) { return CompatibleScope::kNone; }
+constexpr CompatibleScope last_of(CompatibleScope) { return CompatibleScope::kAppliedSteps; }
 
 template <class T, template <class...> class Template>
 inline constexpr bool kIs = false;

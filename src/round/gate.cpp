@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "round/planted.h"
+#include "round/step_state.h"
 #include "round/support.h"
 
 namespace syzygy::round {
@@ -55,16 +56,24 @@ class Evaluator {
     const Instant last_user_ended = last_end(step);
     view.sees_old_code = view.sees_old_code || last_user_ended != Instant{};
     const bool confirmed = gate_.unreported && gate_.unreported->steps.contains(tag_of(step));
-    const bool unattended = std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
+    // Once a round is elected, only the instances and an operator can close the gate again. A late party cannot.
+    const bool gathers = round_.state == State::kGathering;
+    const bool unattended =
+        gathers && std::ranges::any_of(backers, [](const auto& backer) { return backer.member->unattended; });
     view.unconfirmed =
         unattended && !view.sees_old_code && !confirmed && !view.overridden && !PLANTED(unattended_passes);
-    view.unheard = gate_.unsure_until > now_ && !view.overridden;
+    const Annex& annex = record_.annex;
+    view.unheard = gate_.unsure_until > now_ && !(view.overridden && gate_.opened->waiver.at >= annex.outage_ended);
+    view.after_outage = annex.outage_ended != Instant{};
+    for (const auto& [tag, backfill] : annex.backfills) {
+      if (backfill.holds.contains(tag_of(step))) view.stale_backfill = step_of_tag(tag);
+    }
 
     Duration hold{0};
     for (const Support::Backer& backer : backers) hold = std::max(hold, backer.member->hold);
     if (hold.count() > 0 && !PLANTED(hold_ignored)) {
       const bool by_presence = gate_.mode == GateMode::kEnforce && last_user_ended != Instant{};
-      Instant from = by_presence ? last_user_ended : support_.decided_at(index);
+      Instant from = by_presence ? last_user_ended : gathers ? support_.decided_at(index) : Instant{};
       if (gate_.mode == GateMode::kEnforce) from = std::max(from, gate_.rejections_ended);
       if (confirmed) from = std::max(from, gate_.unreported->at);
       const bool waived = view.overridden && from <= gate_.opened->waiver.at;
@@ -106,7 +115,10 @@ class Evaluator {
       if (blind && !backer.member->release.empty() && must_report(party)) view.blind.push_back(party);
     }
     for (const auto& [party, rejection] : gate_.rejected) {
-      if (must_report(party) && !PLANTED(rejections_ignored)) view.rejected.push_back(party);
+      if (!must_report(party) || PLANTED(rejections_ignored)) continue;
+      view.rejected.push_back(party);
+      const auto address = record_.annex.rejected_from.find(party);
+      if (address != record_.annex.rejected_from.end()) view.rejected_from.insert(*address);
     }
   }
 
@@ -208,17 +220,28 @@ std::set<ReleaseName> named_releases(const Record& record, const Round& round) {
   return names;
 }
 
-GateView look_at_gate(const Record& record, const Round& round, Instant now) {
+GateView look_at_gate(const Record& record, const Round& round, Instant now, std::size_t from) {
   GateView shown;
   if (!is_gated(round.plan)) return shown;
   const Evaluator evaluator(record, round, now);
-  for (std::size_t index = 0; index < round.plan.steps.size(); ++index) {
+  for (std::size_t index = from; index < round.plan.steps.size(); ++index) {
     if (!is_gated(round.plan, round.plan.steps[index])) continue;
     GateView view = evaluator.view(index);
     if (view.shut) return view;
     if (shown.clear()) shown = std::move(view);
   }
   return shown;
+}
+
+GateView look_at_step(const Record& record, const Round& round, std::size_t index, Instant now) {
+  return Evaluator(record, round, now).view(index);
+}
+
+bool must_yield(const Record& record, const Round& round, Instant now) {
+  const auto index = round.state == State::kApplying ? begun_step(record, round) : std::nullopt;
+  if (!index || !is_gated(round.plan, round.plan.steps[*index])) return false;
+  const GateView view = look_at_step(record, round, *index, now);
+  return view.shut && !view.only_unheard();
 }
 
 bool gate_is_shut(const Record& record, const Round& round, Instant now) {
@@ -245,13 +268,27 @@ std::string why_not_clear(const GateView& view) {
     if (one.silent > 0) add(instances(one.silent) + what + " stopped reporting and may still be running");
   }
   if (view.holds.size() > kNamedMax) add("and " + std::to_string(view.holds.size() - kNamedMax) + " more");
-  for (const PartyName& party : first(view.rejected))
-    add("sidecar reports from " + party.value + " are being rejected");
+  for (const PartyName& party : first(view.rejected)) {
+    const auto address = view.rejected_from.find(party);
+    add(rejection_text(party, address == view.rejected_from.end() ? "" : address->second));
+  }
+  if (!view.stale_backfill.empty()) {
+    add("a release without backfill " + view.stale_backfill.value +
+        " has run since the backfill began, and may have written rows that it missed");
+  }
   for (const PartyName& party : first(view.blind)) add("no instance in " + party.value + " has ever reported");
-  if (text.empty() && view.unheard) add("the daemon's store is new, and the instances have not had time to report");
+  if (text.empty() && view.unheard) {
+    add(std::string(view.after_outage ? "the daemon or its store was unavailable" : "the daemon's store is new") +
+        ", and the instances have not had time to report");
+  }
   if (view.unconfirmed) add("no earlier release has reported, so old code may be running without a sidecar");
   if (text.empty() && view.hold_ends) add("the hold has not ended");
   return text;
+}
+
+std::string rejection_text(const PartyName& party, const std::string& address) {
+  return "sidecar reports from " + party.value + " are being rejected" +
+         (address.empty() ? "" : " (caller " + address + ")");
 }
 
 std::string tag_of(const StepKey& up) { return "+" + up.id.value + "\n" + up.checksum; }

@@ -53,9 +53,12 @@ struct GateView {
   std::vector<Running> holds;       // the instances that it would break
   std::vector<PartyName> blind;     // parties that name a release, but of which no instance has ever reported
   std::vector<PartyName> rejected;  // parties whose reports the daemon is refusing
+  std::map<PartyName, std::string> rejected_from;  // the callers' addresses, where known
   std::optional<Instant> hold_ends;
   std::optional<Instant> opens_at;  // the end of the hold or of `unheard`, whichever is later
-  bool unheard = false;             // the store is new, and the instances have not had time to report
+  bool unheard = false;             // the instances have not had time to report, after an outage or to a new store
+  bool after_outage = false;        // which of the two
+  StepId stale_backfill;            // that the step depends on; a release that lacks it has run since it began
   bool unconfirmed = false;         // a party is unattended, `sees_old_code` is false, and no operator has checked
   bool sees_old_code = false;       // an instance that the step would break has reported at some time
   bool paused = false;
@@ -66,15 +69,22 @@ struct GateView {
   [[nodiscard]] bool clear() const { return !needs_action() && !opens_at && !paused; }
   // Whether something that time alone does not remove would hold it.
   [[nodiscard]] bool needs_action() const {
-    return !holds.empty() || !blind.empty() || !rejected.empty() || unconfirmed;
+    return !holds.empty() || !blind.empty() || !rejected.empty() || unconfirmed || !stale_backfill.empty();
   }
+  // Whether it is shut only until the instances have had time to report.
+  [[nodiscard]] bool only_unheard() const { return shut && unheard && !needs_action() && !hold_ends && !paused; }
   // Whether the step only waits for the end of its hold.
   [[nodiscard]] bool on_hold(GateMode mode) const {
     return hold_ends && !paused && (mode != GateMode::kEnforce || !needs_action());
   }
 };
-// Of the first step that is shut; failing that, of the first that is not clear, or else of the last gated step.
-GateView look_at_gate(const Record& record, const Round& round, Instant now);
+// Of the first step that is shut; failing that, of the first that is not clear, or else of the last gated step. The
+// steps before `from` are left out.
+GateView look_at_gate(const Record& record, const Round& round, Instant now, std::size_t from = 0);
+// REQUIRES: the step is gated.
+GateView look_at_step(const Record& record, const Round& round, std::size_t index, Instant now);
+// Whether the gate has closed for the step that the round's applier was last allowed to start.
+bool must_yield(const Record& record, const Round& round, Instant now);
 
 // Whether the gate holds any step of a gathering round.
 bool gate_is_shut(const Record& record, const Round& round, Instant now);
@@ -84,6 +94,8 @@ std::size_t ready_steps(const Record& record, const Round& round, Instant now);
 
 // Why the gate is not clear, without times of day; empty if it is.
 std::string why_not_clear(const GateView& view);
+// `address` is the caller's, and may be empty.
+std::string rejection_text(const PartyName& party, const std::string& address);
 
 // How a waiver names a step.
 std::string tag_of(const Step& step);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/step_order.h"
 #include "round/gate.h"
 #include "round/planted.h"
 #include "round/rules.h"
@@ -44,6 +45,11 @@ class GateChange {
       return refused(ErrorCode::kNotFound, "NOTHING_GATED",
                      "no migration of target " + record_.target.value + " is waiting for the release gate");
     }
+    if (!set_.confirm_backfill.empty() && confirmed_backfills().empty()) {
+      return refused(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
+                     "the release gate of target " + record_.target.value + " knows no post-deploy backfill " +
+                         set_.confirm_backfill.value + "; see syzygy status --target " + record_.target.value);
+    }
     if (!set_.compatible.empty() && set_.compatible_scope != CompatibleScope::kNone &&
         !gate_.compatible.contains(set_.compatible) && gate_.compatible.size() >= kCompatibleMax) {
       return refused(ErrorCode::kResourceExhausted, "COMPATIBLE_LIMIT",
@@ -68,6 +74,7 @@ class GateChange {
     if (!set_.forget.empty()) forget();
     if (!set_.exempt.empty()) set_exemption();
     if (!set_.compatible.empty()) set_compatible();
+    if (!set_.confirm_backfill.empty()) confirm_backfill();
   }
 
  private:
@@ -108,6 +115,19 @@ class GateChange {
     return refused(ErrorCode::kNotFound, "PRESENCE_UNKNOWN",
                    "target " + record_.target.value + " has no silent instance with the name or party " +
                        set_.confirm_gone + "; see syzygy presence --target " + record_.target.value);
+  }
+
+  [[nodiscard]] std::vector<std::string> confirmed_backfills() const {
+    std::vector<std::string> tags;
+    for (const auto& [tag, backfill] : record_.annex.backfills) {
+      if (same_id(step_of_tag(tag), set_.confirm_backfill)) tags.push_back(tag);
+    }
+    return tags;
+  }
+
+  void confirm_backfill() {
+    for (const std::string& tag : confirmed_backfills()) record_.annex.backfills[tag] = {draft_.now, {}};
+    note("the rows of backfill " + set_.confirm_backfill.value + " are confirmed to be correct");
   }
 
   void set_mode() {
@@ -186,7 +206,21 @@ class GateChange {
     }
   }
 
+  // Adds to an earlier declaration.
+  void set_compatible_with_applied() {
+    Waiver& declared = gate_.compatible.try_emplace(set_.compatible, waiver({})).first->second;
+    const Catalog& catalog = *record_.catalog;
+    const Release* release = catalog.find(ReleaseName{set_.compatible});
+    for (const auto& [key, entry] : catalog.steps) {
+      const bool ships = release != nullptr && catalog.contains(release->steps, key);
+      if (entry.applied && entry.stage != Stage::kPreDeploy && !ships) declared.steps.insert(tag_of(key));
+    }
+    if (declared.steps.empty() && !declared.all_steps) gate_.compatible.erase(set_.compatible);
+    note("release " + set_.compatible + " is declared compatible with the applied migrations");
+  }
+
   void set_compatible() {
+    if (set_.compatible_scope == CompatibleScope::kAppliedSteps) return set_compatible_with_applied();
     gate_.compatible.erase(set_.compatible);
     if (set_.compatible_scope == CompatibleScope::kNone) {
       return note("release " + set_.compatible + " is no longer declared compatible");
@@ -247,7 +281,7 @@ void end_gate_settings(Draft& draft) {
     gate.opened.reset();
     draft.note(EventKind::kGateSet).text = "the override of the release gate has expired";
   }
-  if (gate.unsure_until <= draft.now) gate.unsure_until = Instant{};
+  if (gate.unsure_until <= draft.now) gate.unsure_until = draft.record.annex.outage_ended = Instant{};
 }
 
 }  // namespace syzygy::round

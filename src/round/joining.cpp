@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "round/election.h"
+#include "round/format.h"
 #include "round/gate.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
@@ -49,6 +50,12 @@ bool answers(const Record& record, const Round& round, const Join& join) {
   if (join.again || (join.checked && looked_since(record, round, join))) return false;
   if (!join.snapshot || PLANTED(success_answers_always)) return true;  // it has not read the target at all
   return precedes(*join.snapshot, *round.outcome);
+}
+
+// Whether a FAILED round only lacked a process: its applier was stopped by a signal, and no migration failed.
+bool was_interrupted(const Round& failed) {
+  return failed.last_run && failed.last_run->ended && failed.outcome->token == failed.last_run->token &&
+         !failed.sever && !failed.plan.opaque;
 }
 
 // A newcomer must ask for the round's quorum, unless there is a pin.
@@ -103,7 +110,8 @@ Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
   member.deadline = draft.now + (join.timeout.count() > 0 ? join.timeout : draft.settings.wait_default);
   member.hold = join.hold;
   member.unattended = join.unattended;
-  member.accepts_prefix = join.accepts_prefix && join.plan && takes_ballots(*join.plan);
+  member.accepts_prefix =
+      join.accepts_prefix && join.plan && takes_ballots(*join.plan) && draft.settings.format >= kFormatOfReleaseSets;
   if (join.vote_for.count() > 0) member.vote_until = draft.now + join.vote_for;
   return member;
 }
@@ -159,6 +167,28 @@ std::string excuse_notice(const Record& record, const Round& round) {
   for (const auto& [party, excuse] : record.excuses) names += (names.empty() ? "" : ", ") + party.value;
   return "the quorum is " + std::to_string(round.effective.parties) + " instead of " + std::to_string(asked.parties) +
          " (excused: " + names + ")";
+}
+
+// A voter exits before a divergence could be reported to it.
+std::string stage_notice(const Record& record, const Round& round, const Join& join) {
+  if (join.vote_for.count() == 0) return {};
+  for (const Round& other : record.rounds) {
+    if (other.state != State::kGathering || other.id == round.id) continue;
+    const auto there = std::ranges::find_if(other.members, [&](const Member& member) {
+      return member.standing == Standing::kLive && member.party != join.party;
+    });
+    if (there == other.members.end()) continue;
+    std::map<std::pair<StepId, std::string_view>, Stage> stages;
+    for (const Step& step : other.plan.steps) stages[{step.id, step.content}] = step.stage;
+    for (const Step& step : round.plan.steps) {
+      const auto theirs = stages.find({step.id, step.content});
+      if (theirs == stages.end() || theirs->second == step.stage) continue;
+      return "migration " + step.id.value + " has stage " + std::string(to_string(step.stage)) + " here, but " +
+             std::string(to_string(theirs->second)) + " in " + there->party.value +
+             "; use the same syzygy version and stage settings in all regions";
+    }
+  }
+  return {};
 }
 
 std::string and_also(std::string a, const std::string& b) {
@@ -384,7 +414,7 @@ Reply route(Draft& draft, const Join& join) {
   }
   for (auto round = record.rounds.rbegin(); round != record.rounds.rend(); ++round) {
     if (round->state == State::kFailed && (!round->acknowledged.contains(join.party) || PLANTED(failure_told_again)) &&
-        meets(*round, join, hash)) {
+        !was_interrupted(*round) && meets(*round, join, hash)) {
       return told(Verdict::kFailed, *round);
     }
   }
@@ -405,6 +435,27 @@ Reply route(Draft& draft, const Join& join) {
   Reply reply = open(draft, join, std::move(hash));
   if (reply.verdict != Verdict::kRefused) learn_step_names(record, join.step_names);
   return reply;
+}
+
+// A record from before Annex::callers starts with the parties that it knows otherwise.
+void note_caller(Draft& draft, const Join& join) {
+  Record& record = draft.record;
+  auto& callers = record.annex.callers;
+  const auto note = [&](const PartyName& party, std::uint32_t asked) {
+    if (callers.size() >= draft.settings.parties_max && !callers.contains(party)) return;
+    std::uint32_t& last = callers[party];
+    if (asked > 1) last = asked;
+  };
+  if (callers.empty()) {
+    for (const auto& [party, seen] : record.visits) note(party, 0);
+    if (record.past) {
+      for (const Member& member : record.past->members) note(member.party, 0);
+    }
+    for (const Round& round : record.rounds) {
+      for (const Member& member : round.members) note(member.party, round.asked.parties);
+    }
+  }
+  note(join.party, record.pin ? record.pin->quorum.parties : join.quorum.value_or(Quorum{}).parties);
 }
 
 // Learns what the joiner's release ships. Returns the steps that its vote is for, if it votes.
@@ -432,18 +483,22 @@ Quorum effective_quorum(const Record& record, const Quorum& asked) {
     return effective;
   }
   if (effective.parties == 0 || record.excuses.empty()) return effective;
-  // The pipelines may already have dropped an excused party from N, unless its own last vote asked for no more than N.
+  // The pipelines may already have dropped an excused party from N, unless it last asked for no more than N itself.
   std::int64_t included = 0;
-  std::int64_t other_voters = 0;
-  for (const auto& [party, ballot] : record.ballots) {
+  std::int64_t others = 0;
+  const auto count = [&](const PartyName& party, bool is_included) {
     if (!record.excuses.contains(party)) {
-      ++other_voters;
-    } else if (ballot.asked.parties <= effective.parties) {
+      ++others;
+    } else if (is_included) {
       ++included;
     }
+  };
+  for (const auto& [party, ballot] : record.ballots) count(party, ballot.asked.parties <= effective.parties);
+  for (const auto& [party, last] : record.annex.callers) {
+    if (!record.ballots.contains(party)) count(party, last > 0 && last <= effective.parties);
   }
   const std::int64_t parties = effective.parties;
-  const std::int64_t least = PLANTED(excuse_counts_twice) ? 0 : std::min(parties - included, other_voters);
+  const std::int64_t least = PLANTED(excuse_counts_twice) ? 0 : std::min(parties - included, others);
   effective.parties = static_cast<std::uint32_t>(
       std::max<std::int64_t>({parties - std::ssize(record.excuses), least, PLANTED(excuse_below_one) ? 0 : 1}));
   return effective;
@@ -491,6 +546,7 @@ Reply on_join(Draft& draft, const Join& join) {
   Reply reply = join.plan ? route(draft, join) : visit(draft, join);
   if (reply.verdict == Verdict::kRefused) return reply;
   record.archived = false;
+  note_caller(draft, join);
   const bool entered = reply.verdict == Verdict::kWait;
   StepSet steps = learn_set(draft, join);
   if (join.vote_for.count() > 0 && (join.plan || !PLANTED(empty_vote_ignored))) {
@@ -499,6 +555,7 @@ Reply on_join(Draft& draft, const Join& join) {
   if (entered) {
     const Round& round = *draft.find(*reply.round);
     reply.notice = and_also(and_also(reply.notice, excuse_notice(record, round)), unseen_notice(draft, round, join));
+    reply.notice = and_also(reply.notice, stage_notice(record, round, join));
   }
   return reply;
 }

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/step_order.h"
+#include "round/format.h"
 #include "round/gate.h"
 #include "round/planted.h"
 #include "round/rules.h"
@@ -28,6 +30,12 @@ bool is_outdated(const Record& record, const Join& join) {
   });
 }
 
+void update_backfills(Annex& annex, const Step& done) {
+  for (auto& [tag, backfill] : annex.backfills) backfill.holds.erase(tag_of(done));
+  if (done.direction == Direction::kUp) return;
+  std::erase_if(annex.backfills, [&](const auto& entry) { return same_id(step_of_tag(entry.first), done.id); });
+}
+
 }  // namespace
 
 bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
@@ -36,6 +44,7 @@ bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
 }
 
 StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact) {
+  if (draft.settings.format < kFormatOfReleaseSets) return {};
   Record& record = draft.record;
   Catalog catalog = *record.catalog;
   StepSet set = catalog.add(manifest, draft.now);
@@ -65,6 +74,7 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
 
 void learn_applied(Draft& draft, const Join& join) {
   Record& record = draft.record;
+  if (draft.settings.format < kFormatOfReleaseSets) return;
   if (!join.snapshot || (!join.snapshot->applied && !record.catalog->has_history) || is_outdated(record, join)) return;
   Catalog catalog = *record.catalog;
   if (join.snapshot->applied) {
@@ -79,14 +89,12 @@ void learn_applied(Draft& draft, const Join& join) {
   record.catalog.assign(std::move(catalog));
 }
 
-void learn_outcome(Draft& draft, const Round& round) {
+void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
   Record& record = draft.record;
-  const std::size_t done = round.state == State::kSucceeded
-                               ? round.plan.steps.size()
-                               : std::min<std::size_t>(round.outcome->steps_done, round.plan.steps.size());
   const std::span<const Step> steps = std::span(round.plan.steps).first(done);
   end_waivers(record.gate, steps);
   if (round.plan.opaque) return;
+  for (const Step& step : steps) update_backfills(record.annex, step);
   if (!steps.empty() && !is_forward(round.plan)) {
     for (auto& [party, ballot] : record.ballots) {
       if (!ballot.steps.ranges.empty()) revoke_ballot(draft, ballot, "a migration was reverted; vote again");
@@ -104,6 +112,7 @@ void forget_history(Draft& draft) {
   catalog.set_history({}, draft.record.order, draft.now);
   catalog.has_history = false;
   draft.record.catalog.assign(std::move(catalog));
+  draft.record.annex.backfills.clear();
 }
 
 Reply on_register(Draft& draft, const RegisterRelease& command) {

@@ -99,10 +99,10 @@ void expire_due(Draft& draft) {
     excuse_ended = true;
   }
   forget_old_ballots(draft);
-  // While there are excuses, the effective quorum also depends on the ballots.
+  // While there are excuses, the effective quorum also depends on the ballots and the callers.
   if (excuse_ended || !record.excuses.empty()) {
     supersede_on_quorum_change(draft, excuse_ended ? "an excuse has ended, which changed the effective quorum"
-                                                   : "a vote changed the effective quorum");
+                                                   : "a party's call changed the effective quorum");
   }
   end_gate_settings(draft);
   end_presences(draft);

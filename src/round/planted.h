@@ -161,6 +161,10 @@ namespace syzygy::round {
   X(vote_restarts_hold, "gate", "each new vote for a step restarts its hold") \
   X(sleeps_over_hold, "18", "nothing wakes the record when a hold ends") \
   X(tolerated_not_frozen, "gate", "the named releases are not stored at the election") \
+  X(outage_ignored, "gate", "silence counts although no report could arrive") \
+  X(gate_asked_once, "17", "a gated step starts on the decision of its round") \
+  X(recovery_skips_gate, "17", "a recovered round resumes without a look at the gate") \
+  X(retry_trusts_predecessor, "voting", "a retried vote leaves the round to the killed process of its party") \
   X(gate_forgets, "gate", "a new store assumes that no instance is running")
 
 // Guards without a row above, and where they are held instead.
@@ -180,6 +184,9 @@ namespace syzygy::round {
   X("TARGET_UNKNOWN", "a mistyped name, not a decision: service_test") \
   X("TARGET_IN_USE", "archiving decides nothing: the transcript archive") \
   X("COMPATIBLE_LIMIT", "a bound on what operators declare: releases_test") \
+  X("STEP_INVALID", "nothing to act on: without it the process would stop") \
+  X("BACKFILL_UNKNOWN", "a mistyped ID, not a decision: the transcript gate-backfill-after-a-rollback") \
+  X("FORMAT_TOO_OLD", "what older daemons can read: format_test") \
   X("RECORD_NEWER", "the codec's: codec_test") \
   X("RECORD_CORRUPT", "the codec's: codec_test")
 // clang-format on

@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "round/compatibility.h"
+#include "round/format.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/planted.h"
 #include "round/rules.h"
+#include "round/step_state.h"
 #include "round/view.h"
 
 namespace syzygy::round {
@@ -30,7 +32,7 @@ void limit_ended_releases(ReleaseGate& gate) {
 // A warning for an instance whose schema has moved on; empty if it has not.
 std::string incompatibility(const Record& record, const ReleaseName& release) {
   const Compatibility found = compatibility(record, release);
-  if (found.is_broken()) return describe(found, "release " + release.value);
+  if (found.is_broken() || found.state == StepState::kUnknown) return describe(found, "release " + release.value);
   if (found.kind != Compatibility::Kind::kUnknownHistory && found.kind != Compatibility::Kind::kUnknownRelease)
     return {};
   const auto breaking = [&](const Round& round) {
@@ -43,6 +45,34 @@ std::string incompatibility(const Record& record, const ReleaseName& release) {
   if (step == nullptr) return {};
   return "release " + release.value + " may be incompatible with the schema: it is not known to work with migration " +
          step->id.value + ", which is applied";
+}
+
+// Why a new instance of the release should not start while the round holds the target; empty if it may.
+std::string why_held_back(const Record& record, const Round& round, const ReleaseName& release) {
+  // Its successor looks at the gate again, and may not come for days.
+  const bool applier_lost = round.last_run && round.last_run->fenced && !record.resync &&
+                            (round.state == State::kRecovering || round.state == State::kElected);
+  if (applier_lost || round.tolerates.empty()) return {};
+  std::string why;
+  for (std::size_t index = 0; index < round.plan.steps.size(); ++index) {
+    const Step& step = round.plan.steps[index];
+    if (!is_gated(round.plan, step) || !breaks(record, round.plan, step, round.tolerates, release)) continue;
+    const std::string migration = " migration " + step.id.value;
+    switch (state_of_step(record, round, index)) {
+      case StepState::kApplied:
+        why = "has applied" + migration;
+        break;
+      case StepState::kRunning:
+        return "is running" + migration;
+      case StepState::kImminent:
+        return "is about to run" + migration;
+      case StepState::kUnknown:
+        return "may have applied" + migration;
+      case StepState::kPending:
+        break;
+    }
+  }
+  return why;
 }
 
 // One event for each release of a party, however many of its instances are affected.
@@ -114,9 +144,30 @@ void end_rejections(Draft& draft) {
     event.text = "sidecar reports from " + entry.first.value + " are no longer being rejected";
     return true;
   });
+  std::erase_if(draft.record.annex.rejected_from,
+                [&](const auto& entry) { return !gate.rejected.contains(entry.first); });
+}
+
+bool had_reports_before(const ReleaseGate& gate, Instant time) {
+  return std::ranges::any_of(gate.presences.all(), [&](const auto& entry) { return entry.second.since < time; }) ||
+         std::ranges::any_of(gate.gone, [&](const auto& entry) { return entry.second < time; });
 }
 
 }  // namespace
+
+void await_reports(Draft& draft) {
+  Record& record = draft.record;
+  const Instant ended = draft.settings.outage_ended;
+  const Instant until = ended + draft.settings.report_retry;
+  if (until <= std::max(draft.now, record.gate.unsure_until) || PLANTED(outage_ignored)) return;
+  if (!had_reports_before(record.gate, ended)) return;
+  const bool is_new = std::exchange(record.gate.unsure_until, until) <= draft.now;
+  record.annex.outage_ended = ended;
+  const auto waits = [](const Round& round) { return !is_final(round.state) && is_gated(round.plan); };
+  if (is_new && std::ranges::any_of(record.rounds, waits)) {
+    draft.note(EventKind::kGateSet).text = "the daemon or its store was unavailable; waiting for the sidecars to retry";
+  }
+}
 
 void remove_instances(Draft& draft, std::span<const std::string> instances) {
   Record& record = draft.record;
@@ -193,8 +244,8 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   }
   Presence& presence = gate.presences.change()[attend.instance];
   const Round* running = gate.mode == GateMode::kEnforce && !PLANTED(lets_old_code_start) ? holder(record) : nullptr;
-  const Step* breaking = running != nullptr ? breaking_step(record, *running, release_of(record, presence)) : nullptr;
-  presence.held_back = breaking != nullptr && (known == nullptr || presence.held_back);
+  const std::string danger = running != nullptr ? why_held_back(record, *running, release_of(record, presence)) : "";
+  presence.held_back = !danger.empty() && (known == nullptr || presence.held_back);
   presence.host = attend.host;
   presence.lease_until = draft.now + draft.settings.presence_lease;
   presence.silent_since = Instant{};
@@ -208,8 +259,8 @@ Reply on_attend(Draft& draft, const Attend& attend) {
   if (presence.held_back) {
     reply.verdict = Verdict::kStop;
     reply.round = running->id;
-    reply.notice = "round " + running->id.value + " is running migration " + breaking->id.value +
-                   ", which may break release " + attend.release.value + "; the application should not start yet";
+    reply.notice = "round " + running->id.value + " " + danger + ", which may break release " + attend.release.value +
+                   "; the application should not start yet";
   } else {
     reply.notice = incompatibility(record, attend.release);
   }
@@ -222,13 +273,18 @@ Reply on_rejected(Draft& draft, const RejectedReport& report) {
   constexpr Duration kRejectionMin{90'000};
   const Duration lease = std::max(draft.settings.presence_lease, kRejectionMin);
   // The caller is not trusted: it can neither add a name to the record nor cause a write with each request.
-  if (!known_parties(draft.record).contains(report.party)) return done();
+  if (!known_parties(draft.record).contains(report.party) || draft.settings.format < kFormatOfReleaseSets)
+    return done();
   const auto [rejection, is_new] = gate.rejected.try_emplace(report.party, Rejection{draft.now, draft.now});
-  if (rejection->second.until < draft.now + lease) rejection->second.until = draft.now + lease + lease / 2;
-  if (is_new) {
+  if (rejection->second.until >= draft.now + lease) return done();
+  rejection->second.until = draft.now + lease + lease / 2;
+  auto& addresses = draft.record.annex.rejected_from;
+  const bool other_caller =
+      !report.address.empty() && std::exchange(addresses[report.party], report.address) != report.address;
+  if (is_new || other_caller) {
     Event& event = draft.note(EventKind::kGateSet);
     event.party = report.party;
-    event.text = "sidecar reports from " + report.party.value + " are being rejected";
+    event.text = rejection_text(report.party, report.address);
   }
   return done();
 }

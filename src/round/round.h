@@ -209,7 +209,8 @@ struct Round {
   std::optional<IncarnationId> completed_by;  // the member whose join last completed the quorum
   std::optional<Grant> grant;                 // ELECTED, APPLYING
   std::optional<Run> last_run;  // set by the first move to APPLYING: from then on the round is in recovery
-  std::optional<std::size_t> remaining_from;  // in recovery: the first step that a claim found missing
+  // In recovery: the first step that a claim found missing. If was_stopped(): the first that is still pending.
+  std::optional<std::size_t> remaining_from;
   std::optional<Progress> progress;
   std::optional<Sever> sever;
   std::optional<Resolution> resolution;
@@ -227,6 +228,11 @@ struct Round {
 
   friend bool operator==(const Round&, const Round&) = default;
 };
+
+// Whether the round ended between two steps: those before `remaining_from` are applied, and the others are pending.
+inline bool was_stopped(const Round& round) {
+  return round.state == State::kSuperseded && round.last_run && round.remaining_from;
+}
 
 struct Visit {
   Instant at;
@@ -312,6 +318,7 @@ struct Override {
   Instant until;
   std::set<std::string> instances;
   std::set<PartyName> parties;  // that were blind, or whose reports were being rejected
+  bool annexed = false;         // stored with the Annex, because the store's format has no field for it
 
   friend bool operator==(const Override&, const Override&) = default;
 };
@@ -333,7 +340,7 @@ struct ReleaseGate {
   std::set<PartyName> reporters;        // parties from which an instance has ever reported
   std::map<PartyName, Excuse> exempt;   // parties that need not report
   std::map<ReleaseName, Instant> gone;  // when an instance of a release last ended. "": of an unknown release
-  Instant unsure_until;                 // the record is new but the target is not: instances are still reporting in
+  Instant unsure_until;                 // after an outage, or in a new store: instances are still reporting in
   std::optional<Instant> next_silence;  // no live instance's lease expires before this
   std::optional<Override> opened;
   std::optional<Waiver> unreported;          // old code without a sidecar is confirmed to have stopped
@@ -371,6 +378,28 @@ struct Resync {
   friend bool operator==(const Resync&, const Resync&) = default;
 };
 
+// A post-deploy backfill that has been started. A release that lacks it may write rows behind its cursor.
+struct StartedBackfill {
+  Instant since;                // when it first started, or an operator last confirmed its rows
+  std::set<std::string> holds;  // dependent steps that wait for a confirmation, as tag_of() in gate.h names them
+
+  friend bool operator==(const StartedBackfill&, const StartedBackfill&) = default;
+};
+inline constexpr std::size_t kBackfillsMax = 256;  // of one record; the oldest is forgotten
+
+// State for which no record format has a field. Released daemons keep it without reading or updating it (annex.h), so
+// every rule must tolerate that it is missing or outdated.
+struct Annex {
+  Token asking;                                      // of the last run whose applier asks before each gated step
+  std::size_t begun_step = 0;                        // the last step that it was allowed to start
+  Instant outage_ended;                              // set while ReleaseGate::unsure_until is due to an outage
+  std::map<std::string, StartedBackfill> backfills;  // by tag_of()
+  std::map<PartyName, std::string> rejected_from;    // the caller's address, for each of ReleaseGate::rejected
+  std::map<PartyName, std::uint32_t> callers;        // parties that have joined, with their last quorum above 1
+
+  friend bool operator==(const Annex&, const Annex&) = default;
+};
+
 struct Record {
   TargetName target;
   std::string epoch;                // initially the store's; a new one after each rollback
@@ -397,9 +426,14 @@ struct Record {
   SharedCatalog catalog;
   std::map<PartyName, Ballot> ballots;  // kept for a while after they end, as the list of the regions that vote
   bool archived = false;                // left out of lists until a party or an instance uses the target again
+  Annex annex;
 
   friend bool operator==(const Record&, const Record&) = default;
 };
+
+// 2: epoch, resynchronisation; 3: steps of unknown stage; 4: votes, the release gate; 5: the applier's activity;
+// 6: release sets and ballots
+inline constexpr std::uint64_t kRecordVersion = 6;
 
 // Configurable values, with the defaults of PROTOCOL.md. Tests scale them.
 struct Settings {
@@ -416,6 +450,10 @@ struct Settings {
   [[nodiscard]] Duration resync() const { return std::max(lease_max, lease_unfenced) + lock_delay_unfenced; }
   // Nothing is granted until then: the store's server has changed, and it may have lost writes.
   Instant quiet_until{};
+  // When the daemon started, or its store came back. Reports may have been refused until then.
+  Instant outage_ended{};
+  Duration report_retry{25'000};        // a sidecar pauses for up to 20 s, and its attempt takes up to 5 s
+  std::size_t format = kRecordVersion;  // the highest that every daemon of the store can read (format.h)
   std::size_t parties_max = 1'000;
   std::size_t members_max = 4'000;  // of one round, replaced and departed incarnations included
   std::size_t gathering_max = 64;

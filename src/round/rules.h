@@ -8,12 +8,14 @@
 #include "round/command.h"
 #include "round/draft.h"
 #include "round/effect.h"
+#include "round/gate.h"
 
 namespace syzygy::round {
 
 Reply on_join(Draft& draft, const Join& join);                       // joining.cpp
 Reply on_renew(Draft& draft, const Renew& renew);                    // leases.cpp
 Reply on_confirm(Draft& draft, const Confirm& confirm);              // applying.cpp
+Reply on_begin_step(Draft& draft, const BeginStep& begin);           // beginning.cpp
 Reply on_progress(Draft& draft, const Progressed& progressed);       // applying.cpp
 Reply on_report(Draft& draft, const Report& report);                 // applying.cpp
 Reply on_leave(Draft& draft, const Leave& leave);                    // leaving.cpp
@@ -28,6 +30,11 @@ Reply on_set_gate(Draft& draft, const SetGate& set);                 // gate_set
 Reply on_register(Draft& draft, const RegisterRelease& command);     // learning.cpp
 void on_grace(Draft& draft, const Grace& grace);                     // leases.cpp
 
+// Invariant 16: only the granted incarnation, and only under its current token. (applying.cpp)
+bool holds_grant(const Round& round, const IncarnationId& incarnation, Token token);
+// Stops the round before step `from`, because `view` is shut. Returns the reason. (beginning.cpp)
+std::string stop_at_gate(Draft& draft, Round& round, std::size_t from, const GateView& view);
+
 // Ends the member's vote. False if it had none. (voting.cpp)
 bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why);
 // The member's process is gone, and its vote remains. False if it did not vote. (voting.cpp)
@@ -40,8 +47,8 @@ inline bool is_pre_deploy(const Join& join) {
 }
 // Records the vote of a join that was answered with `reply`, and decides whether the voter stays to apply. (voting.cpp)
 void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Reply& reply);
-// Opens the next generation with the votes of each round that failed, or whose quorum changed, in this step.
-// (voting.cpp)
+// Opens the next generation with the votes of each round that failed, was stopped, or whose quorum changed, in this
+// step. (voting.cpp)
 void reopen_with_votes(Draft& draft);
 
 // Replaces the party's ballot. False if the vote is the same as before. (ballots.cpp, as are the following)
@@ -65,8 +72,8 @@ Instant forget_at(const Ballot& ballot);
 // if the catalog is full. (learning.cpp, as are the following)
 StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact);
 void learn_applied(Draft& draft, const Join& join);
-// REQUIRES: the round has just become SUCCEEDED or FAILED.
-void learn_outcome(Draft& draft, const Round& round);
+// The round has just ended, with its first `done` steps applied.
+void learn_outcome(Draft& draft, const Round& round, std::size_t done);
 void forget_history(Draft& draft);
 // Whether the snapshot was read before the outcome was decided.
 bool precedes(const Snapshot& snapshot, const Outcome& outcome);
@@ -99,7 +106,9 @@ void end_resync(Draft& draft);
 // Ends everything that has expired: leases, deadlines, excuses, grants, unconfirmed severs, empty gathering rounds and
 // lingering rounds. (leases.cpp)
 void expire_due(Draft& draft);
-// Marks instances as silent, expires them, and ends rejections. (presence.cpp, as are the next two)
+// After an outage, closes the gate until the sidecars have had time to retry. (presence.cpp, as are the next three)
+void await_reports(Draft& draft);
+// Marks instances as silent, expires them, and ends rejections.
 void end_presences(Draft& draft);
 // The instances are known to have ended.
 void remove_instances(Draft& draft, std::span<const std::string> instances);

@@ -6,6 +6,7 @@
 
 #include "base/sha256.h"
 #include "round/election.h"
+#include "round/format.h"
 #include "round/invariants.h"
 #include "round/planted.h"
 #include "round/rules.h"
@@ -99,12 +100,16 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
 }
 
 Reply execute(Draft& draft, const Command& command) {
+  if (auto error = exceeds_format(command, draft.settings.format)) {
+    return refused(error->code, std::move(error->reason), std::move(error->message), std::move(error->metadata));
+  }
   return std::visit(
       [&](const auto& c) -> Reply {
         using C = std::decay_t<decltype(c)>;
         if constexpr (std::is_same_v<C, Join>) return on_join(draft, c);
         if constexpr (std::is_same_v<C, Renew>) return on_renew(draft, c);
         if constexpr (std::is_same_v<C, Confirm>) return on_confirm(draft, c);
+        if constexpr (std::is_same_v<C, BeginStep>) return on_begin_step(draft, c);
         if constexpr (std::is_same_v<C, Progressed>) return on_progress(draft, c);
         if constexpr (std::is_same_v<C, Report>) return on_report(draft, c);
         if constexpr (std::is_same_v<C, Leave>) return on_leave(draft, c);
@@ -170,6 +175,7 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   for (const Command& command : commands) {
     if (const Grace* grace = std::get_if<Grace>(&command)) on_grace(draft, *grace);
   }
+  await_reports(draft);
   expire_due(draft);
   for (const bool reports : {!PLANTED(reports_last), PLANTED(reports_last)}) {
     for (std::size_t i = 0; i < commands.size(); ++i) {
@@ -183,14 +189,15 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   compare_gatherings(draft);
   track_holds(draft);
 
-  if (!same_but_for_time(before, changing)) {
-    std::erase_if(changing.answered, [&](const auto& entry) { return entry.second.keep_until <= changing.now; });
-    decision.changed = true;
-  }
   decision.events = std::move(draft.events);
   decision.wake_at = next_wake(changing, settings);
   decision.broken =
       draft.broken.empty() ? broken_invariant(before, changing, decision.events) : std::move(draft.broken);
+  fit_to_format(changing, settings.format);  // after next_wake(), which needs the holds
+  if (!same_but_for_time(before, changing)) {
+    std::erase_if(changing.answered, [&](const auto& entry) { return entry.second.keep_until <= changing.now; });
+    decision.changed = true;
+  }
   return decision;
 }
 

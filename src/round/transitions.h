@@ -5,6 +5,7 @@
 //      │            ▼  │token+1 ▼
 //      │          RECOVERING ◀──┘ ──────▶ SUCCEEDED | FAILED | INDETERMINATE ──▶ SUCCEEDED | FAILED
 //      └──▶ EXPIRED | DISSOLVED | SUPERSEDED        (resynchronising: GATHERING ──▶ RECOVERING)
+//                                                   (stopped between steps: ELECTED, APPLYING ──▶ SUPERSEDED)
 #pragma once
 
 #include <string_view>
@@ -28,12 +29,14 @@ inline constexpr Move kMoves[] = {
      "resynchronising: it was seen in a later state, or its outcome is in the target"},
     {State::kElected, State::kApplying, "claim complete, pending is the gathered plan, or in recovery a suffix of it"},
     {State::kElected, State::kSucceeded, "claimed, and nothing is pending, or the outcome is in the target"},
-    {State::kElected, State::kSuperseded, "claimed, anything else is pending, and nothing was applied"},
+    {State::kElected, State::kSuperseded,
+     "claimed, and anything else is pending; or in recovery, the rest cannot be applied now"},
     {State::kElected, State::kFailed, "in recovery, under a completed claim; or severed"},
     {State::kElected, State::kIndeterminate, "in recovery, under a completed claim; or severed and not confirmed"},
     {State::kElected, State::kRecovering, "the applier's lease expired; it declines, cannot claim, or left"},
     {State::kApplying, State::kRecovering,
      "the applier's lease and the lock delay have expired; changed; fenced out; left"},
+    {State::kApplying, State::kSuperseded, "the gate has closed for the step that the applier asks for"},
     {State::kApplying, State::kSucceeded, "the applier's report"},
     {State::kApplying, State::kFailed, "the applier's report; or severed, and its end confirmed"},
     {State::kApplying, State::kIndeterminate, "the applier cannot know; or severed and not confirmed"},

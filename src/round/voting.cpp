@@ -25,11 +25,18 @@ RoundId next_id(const Round& ended) {
 bool plan_is_still_wanted(const Record& record, const Round& ended) {
   const bool failed = ended.state == State::kFailed && !ended.sever;
   const bool regathers = ended.state == State::kSuperseded && effective_quorum(record, ended.asked) != ended.effective;
-  if ((!failed && !regathers) || PLANTED(votes_die_with_round)) return false;
+  if ((!failed && !regathers && !was_stopped(ended)) || PLANTED(votes_die_with_round)) return false;
   return std::ranges::none_of(record.rounds, [&](const Round& other) {
     return other.state == State::kSucceeded && other.ended_at == ended.ended_at &&
            shares_a_step(other.plan, ended.plan);
   });
+}
+
+Plan remaining_plan(const Round& ended) {
+  Plan plan = ended.plan;
+  const auto done = static_cast<std::ptrdiff_t>(was_stopped(ended) ? *ended.remaining_from : 0);
+  plan.steps.erase(plan.steps.begin(), plan.steps.begin() + done);
+  return plan;
 }
 
 // Nothing was applied, so no party needs to acknowledge the failure.
@@ -78,7 +85,8 @@ Instant end_other_votes(Draft& draft, const Round& in, const Member& now) {
 
 namespace {
 
-// A voter stays if steps of its plan can run and no other process is there to apply them.
+// A voter stays if steps of its plan can run and no process of another party is there to apply them. One of its own
+// party may be a killed job that this one retries.
 bool must_stay(const Record& record, const Round& round, const Member& voter) {
   const auto electable = [&](const PartyName& party) {
     const std::set<PartyName>& roster = round.effective.roster;
@@ -86,7 +94,9 @@ bool must_stay(const Record& record, const Round& round, const Member& voter) {
            (!record.excuses.contains(party) && (roster.empty() || roster.contains(party)));
   };
   const bool another = std::ranges::any_of(round.members, [&](const Member& other) {
-    return other.incarnation != voter.incarnation && is_present(other) && other.may_apply && electable(other.party);
+    const bool own =
+        PLANTED(retry_trusts_predecessor) ? other.incarnation == voter.incarnation : other.party == voter.party;
+    return !own && is_present(other) && other.may_apply && electable(other.party);
   });
   if (!voter.may_apply || another || PLANTED(nobody_stays)) return false;
   if (round.state != State::kGathering) return true;
@@ -232,10 +242,12 @@ void reopen_with_votes(Draft& draft) {
   for (const RoundId& id : ended) {
     const Round* was = draft.find(id);
     if (was == nullptr || !plan_is_still_wanted(record, *was)) continue;
+    Plan plan = remaining_plan(*was);
+    PlanHash hash = was_stopped(*was) ? plan_hash(plan) : was->hash;
     std::vector<Member> votes;
     for (const Member& member : was->members) {
       if (member.standing != Standing::kLive || member.vote_until <= draft.now) continue;
-      if (!still_supports(record, member, was->plan)) continue;
+      if (!still_supports(record, member, plan)) continue;
       votes.push_back(member);
       votes.back().absent = true;
       votes.back().declined_until = Instant{};
@@ -243,15 +255,15 @@ void reopen_with_votes(Draft& draft) {
     }
     const Quorum effective = effective_quorum(record, was->asked);
     const bool gathers = std::ranges::any_of(
-        record.rounds, [&](const Round& round) { return round.state == State::kGathering && round.hash == was->hash; });
+        record.rounds, [&](const Round& round) { return round.state == State::kGathering && round.hash == hash; });
     if (votes.empty() || effective.parties == 0 || gathers) continue;
     if (was->state == State::kFailed && !was->last_run) acknowledge_for_all(draft, *draft.find(id));
     Round round;
     round.id = next_id(*was);
     record.generation = record.generation.next();
     round.generation = record.generation;
-    round.plan = was->plan;
-    round.hash = was->hash;
+    round.plan = std::move(plan);
+    round.hash = std::move(hash);
     round.asked = was->asked;
     round.effective = effective;
     round.opened_at = draft.now;

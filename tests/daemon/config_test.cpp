@@ -54,14 +54,15 @@ TEST(Config, AReceiverCanChooseTheKindsOfAlerts) {
             (std::vector{notify::Kind::kStuck, notify::Kind::kOverdue, notify::Kind::kRejected}));
 }
 
-TEST(Config, AStoreCommandThatIsNoneIsToldTheThreeThatAre) {
+TEST(Config, AnUnknownStoreCommandListsTheKnownOnes) {
   for (const auto& [arguments, word] : std::vector<std::pair<std::vector<std::string>, std::string>>{
            {{"store"}, "requires a subcommand"},
            {{"store", "frob"}, "\"frob\""},
            {{"store", "frob", "--store", "memory:"}, "\"frob\""}}) {
     const Parsed parsed = parse_with(arguments);
     EXPECT_EQ(parsed.code, kExitUsage);
-    for (const std::string& said : {word, std::string("check, migrate or reopen"), std::string("store --help")}) {
+    for (const std::string& said :
+         {word, std::string("check, upgrade, migrate or reopen"), std::string("store --help")}) {
       EXPECT_NE(parsed.text.find(said), std::string::npos) << parsed.text;
     }
   }

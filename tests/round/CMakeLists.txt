@@ -1,5 +1,5 @@
 syzygy_test(barrier_test LINK syzygy_round SOURCES barrier_test.cpp)
-syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp pipelines.cpp)
+syzygy_test(codec_test LINK syzygy_round SOURCES codec_test.cpp commands.cpp pipelines.cpp format_test.cpp)
 syzygy_test(releases_test LINK syzygy_round SOURCES releases_test.cpp)
 syzygy_test(transcript_test LINK syzygy_round SOURCES transcript.cpp transcript_test.cpp)
 

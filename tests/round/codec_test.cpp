@@ -165,7 +165,7 @@ TEST(Codec, SurvivesAnyBytes) {
 TEST(Codec, RefusesANewerVersionAndNamesBoth) {
   for (const Kind& kind : kinds()) {
     std::string newer = kind.examples.front();
-    for (const char version : {'\x08', '\x7f'}) {
+    for (const char version : {'\x09', '\x7f'}) {
       newer.front() = version;
       EXPECT_EQ(kind.through(newer), std::nullopt) << kind.name;
     }
@@ -188,6 +188,7 @@ TEST(Codec, ReadsVersionOne) {
   visit.party = PartyName{"a"};
   record = step(record, std::vector<Command>{visit}, Instant{1'000'000}, {}).record;
   ASSERT_EQ(record.visits.size(), 1u);
+  record.annex = {};
   Writer old;
   old.number(1);
   write_fields(old, record, 1);

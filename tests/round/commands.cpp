@@ -116,6 +116,11 @@ struct Printer {
     print(out, c.finding);
     out << " row=" << c.row_token.value;
   }
+  void operator()(const BeginStep& c) const {
+    out << "begin";
+    request(c.request);
+    out << ' ' << c.round.value << " token=" << c.token.value << " step=" << c.step_index;
+  }
   void operator()(const Progressed& c) const {
     out << "progress " << c.incarnation.value << ' ' << c.round.value << " token=" << c.token.value
         << " step=" << c.step.value;
@@ -507,6 +512,14 @@ Command Chaos::draw(const Record& record) {
           progress.token = token(record, held->grant->token);
           progress.step = held->plan.steps.front().id;
           return progress;
+        }
+        if (chance(20)) {
+          BeginStep begin;
+          begin.round = held->id;
+          begin.token = token(record, held->grant->token);
+          begin.step_index =
+              static_cast<std::uint32_t>(chance(50) ? 0 : held->plan.steps.size() - (chance(95) ? 1 : 0));
+          return with_request(begin, holder_or_other(held->grant->incarnation));
         }
         if (chance(40)) return with_request(report(record, *held), holder_or_other(held->grant->incarnation));
         break;

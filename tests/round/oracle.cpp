@@ -99,6 +99,11 @@ Quorum Oracle::effective(const Quorum& asked) const {
     if (!excused_.contains(party)) voters += 1;
     if (excused_.contains(party) && vote.asked.parties <= quorum.parties && without_excused > 0) without_excused -= 1;
   }
+  for (const auto& [party, last] : callers_) {
+    if (votes_.contains(party)) continue;
+    if (!excused_.contains(party)) voters += 1;
+    if (excused_.contains(party) && last > 0 && last <= quorum.parties && without_excused > 0) without_excused -= 1;
+  }
   for (std::size_t i = 0; i < excused_.size() && quorum.parties > 1; ++i) quorum.parties -= 1;
   quorum.parties = std::max(quorum.parties, std::min(voters, without_excused));
   return quorum;
@@ -157,10 +162,24 @@ void Oracle::tell(Game& game, State state, Token token, bool in_target, std::siz
   see_outcome(game, state == State::kSucceeded ? game.plan.steps.size() : steps_done);
   if (state != State::kSucceeded) return;
   if (game.plan.opaque) opaque_done_[game.plan.stage] = game.plan;
+  supersede_sharing(game.plan.steps);
+}
+
+// "A stopped round is SUPERSEDED: the steps before that one are applied, and the others stay pending."
+void Oracle::stop(Game& game, std::size_t steps_done) {
+  finish(game, State::kSuperseded);
+  game.left_from = steps_done;
+  see_outcome(game, steps_done);
+  std::vector<Step> applied = game.plan.steps;
+  applied.resize(steps_done);
+  supersede_sharing(applied);
+}
+
+void Oracle::supersede_sharing(const std::vector<Step>& applied) {
   for (Game& other : games_) {
     if (other.state != State::kGathering) continue;
     bool shares = false;
-    for (const Step& mine : game.plan.steps) {
+    for (const Step& mine : applied) {
       for (const Step& theirs : other.plan.steps) shares = shares || mine == theirs;
     }
     if (shares) finish(other, State::kSuperseded);
@@ -798,6 +817,10 @@ Reply Oracle::run(const Join& join) {
   Reply reply = join.plan ? route(join) : visit(join);
   if (reply.verdict == Verdict::kRefused) return reply;
   archived_ = false;
+  if (callers_.size() < rules_.parties_max || callers_.contains(join.party)) {
+    const std::uint32_t asked = (pin_ ? *pin_ : join.quorum.value_or(Quorum{})).parties;
+    callers_[join.party] = asked > 1 ? asked : callers_[join.party];
+  }
   const Contents contents = learn_contents(join);
   return votes ? vote_with(join, contents, reply) : reply;
 }
@@ -819,6 +842,8 @@ Reply Oracle::route(const Join& join) {
   }
   for (auto game = games_.rbegin(); game != games_.rend(); ++game) {
     if (game->retired || game->state != State::kFailed || game->heard.contains(join.party)) continue;
+    const bool applier_left = game->run && game->run->ended && game->outcome_token == game->run->token;
+    if (applier_left && !game->severed_until && !game->plan.opaque) continue;
     if (fits(*game, join)) return say(Verdict::kFailed, game->id);
   }
   if (Game* held = holder()) {
@@ -973,6 +998,10 @@ void Oracle::stand_back(const IncarnationId& who) {
 
 Reply Oracle::take_up(Game& game, const Confirm& confirm, std::size_t from) {
   const Right right = *game.right;
+  if (!game.plan.opaque && steps_passing(game, from) < game.plan.steps.size()) {
+    stop(game, from);
+    return say(Verdict::kStop, game.id);
+  }
   bool he_has_it = false;
   bool somebody_has_it = false;
   for (const Seat& seat : game.seats) {
@@ -985,6 +1014,8 @@ Reply Oracle::take_up(Game& game, const Confirm& confirm, std::size_t from) {
     game.left_from = from;
     stand_back(right.who);
     lose_applier(game);
+  } else if (!game.plan.opaque) {
+    stop(game, from);
   } else {
     tell(game, State::kFailed, right.token, false, confirm.finding.committed.size());
   }
@@ -997,6 +1028,7 @@ Reply Oracle::start(Game& game, const Confirm& confirm, std::size_t from) {
   right.fenced = confirm.fenced && !game.plan.opaque;
   right.unsure = false;
   right.graced = false;
+  right.from = from;
   if (!right.fenced && right.term < rules_.lease_unfenced) right.term = rules_.lease_unfenced;
   right.until = now_ + right.term;
   game.left_from.reset();
@@ -1009,12 +1041,34 @@ Reply Oracle::start(Game& game, const Confirm& confirm, std::size_t from) {
   return reply;
 }
 
+// The stories have no backfills.
+Reply Oracle::run(const BeginStep& begin) {
+  Game* game = find(begin.round);
+  if (game == nullptr) return say(Verdict::kStop);
+  const bool mine = game->state == State::kApplying && game->right->who == begin.request.incarnation &&
+                    game->right->token == begin.token;
+  if (!mine || game->severed_until) return say(Verdict::kStop, game->id);
+  if (begin.step_index >= game->plan.steps.size()) return no("STEP_INVALID");
+  if (gated(game->plan, game->plan.steps[begin.step_index])) {
+    const Obstacles found = obstacles(*game, begin.step_index);
+    if (found.lasting || found.hold_ends) {
+      stop(*game, begin.step_index);
+      return say(Verdict::kStop, game->id);
+    }
+    if (found.new_store) return say(Verdict::kWait, game->id);
+  }
+  asking_ = begin.token;
+  allowed_ = begin.step_index;
+  return say(Verdict::kProceed, game->id);
+}
+
 Reply Oracle::run(const Progressed& progressed) {
-  const Game* game = find(progressed.round);
+  Game* game = find(progressed.round);
   if (game == nullptr || !game->right || game->right->who != progressed.incarnation ||
       game->right->token != progressed.token) {
     return say(Verdict::kStop);
   }
+  game->reported_step = progressed.step_index;
   return say(game->severed_until ? Verdict::kStop : Verdict::kDone, game->id);
 }
 
@@ -1246,12 +1300,12 @@ Instant Oracle::vote_anew(const Game& in, const Seat& now) {
   return since;
 }
 
-// "Whose vote completes the quorum stays, unless somebody else waits who can apply."
+// "Whose vote completes the quorum stays, unless a process of another party waits that can apply."
 Reply Oracle::stay_or_go(Game& game, Seat& seat) {
   bool another = false;
   for (const Seat& other : game.seats) {
     const bool electable = game.state != State::kGathering || counted(game).contains(other.party);
-    another = another || (&other != &seat && waits(other) && other.may_apply && electable);
+    another = another || (other.party != seat.party && waits(other) && other.may_apply && electable);
   }
   const bool has_prefix = seat.accepts_prefix && usable(game.plan, steps_voted(game)) > 0;
   const bool wanted = game.state != State::kGathering || complete(game) || has_prefix;
@@ -1339,17 +1393,18 @@ void Oracle::gather_for_votes() {
   for (const RoundId& id : std::vector<RoundId>(ended_)) {
     const auto at = std::ranges::find_if(games_, [&](const Game& game) { return game.id == id && !game.retired; });
     if (at == games_.end()) continue;
-    const Game was = *at;
+    Game was = *at;
+    const bool stopped = was.state == State::kSuperseded && was.run && was.left_from;
     const bool failed = was.state == State::kFailed && !was.severed_until;
-    if (!failed && (was.state != State::kSuperseded || effective(was.asked) == was.effective)) continue;
+    if (!failed && !stopped && (was.state != State::kSuperseded || effective(was.asked) == was.effective)) continue;
     bool wanted = effective(was.asked).parties > 0;
     for (const Game& other : games_) {
-      if (other.retired) continue;
-      if (other.state == State::kGathering && other.plan == was.plan) wanted = false;
-      if (other.state != State::kSucceeded || other.lingers_until != was.lingers_until) continue;
+      if (other.retired || other.state != State::kSucceeded || other.lingers_until != was.lingers_until) continue;
       for (const Step& mine : was.plan.steps)
         wanted = wanted && std::ranges::find(other.plan.steps, mine) == other.plan.steps.end();
     }
+    for (std::size_t i = 0; stopped && i < *was.left_from; ++i) was.plan.steps.erase(was.plan.steps.begin());
+    for (const Game& other : games_) wanted = wanted && (other.state != State::kGathering || other.plan != was.plan);
     Game again;
     for (const Seat& seat : was.seats) {
       if (seat.standing != Standing::kLive || seat.vote_until <= now_) continue;

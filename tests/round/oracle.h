@@ -65,6 +65,7 @@ class Oracle {
     Instant until;
     bool graced = false;
     bool unsure = false;  // a daemon has begun since
+    std::size_t from = 0;
   };
   struct Lost {  // the run that reached APPLYING last
     IncarnationId who;
@@ -95,6 +96,7 @@ class Oracle {
     std::set<ReleaseName> tolerates;
     bool let_pass = false;
     std::size_t prefix = 0;
+    std::size_t reported_step = 0;
   };
   struct Instance {
     PartyName party;
@@ -161,6 +163,8 @@ class Oracle {
 
   void finish(Game& game, State state);
   void tell(Game& game, State state, Token token, bool in_target, std::size_t steps_done = 0);
+  void stop(Game& game, std::size_t steps_done);
+  void supersede_sharing(const std::vector<Step>& applied);
   void lose_applier(Game& game);
   void see_token(Token token);
   void look_back(const Command& command);
@@ -224,7 +228,7 @@ class Oracle {
   ReleaseName true_release(const Instance& instance) const;
   bool harms(const Plan& plan, const Step& step, const std::set<ReleaseName>& names, const ReleaseName& release) const;
   Obstacles obstacles(const Game& game, std::size_t index) const;
-  std::size_t steps_passing(const Game& game) const;
+  std::size_t steps_passing(const Game& game, std::size_t from = 0) const;
   Instant held_until(const Game& game) const;
   void seal(Game& game);
   void gone(const std::string& instance);
@@ -243,6 +247,7 @@ class Oracle {
   Reply run(const Join& join);
   Reply run(const Renew& renew);
   Reply run(const Confirm& confirm);
+  Reply run(const BeginStep& begin);
   Reply run(const Progressed& progressed);
   Reply run(const Report& report);
   Reply run(const Leave& leave);
@@ -284,6 +289,9 @@ class Oracle {
   std::vector<Seat> guests_;
   std::optional<Quorum> pin_;
   std::map<PartyName, Instant> excused_;
+  std::map<PartyName, std::uint32_t> callers_;  // with the last quorum above 1 that each asked for
+  Token asking_;                                // of the last run that was allowed a step
+  std::size_t allowed_ = 0;                     // that step
   std::optional<Binding> binding_;
   std::set<std::string> lost_databases_;  // another took their place
   std::map<PlanStage, Plan> opaque_done_;

@@ -62,7 +62,8 @@ bool Oracle::harms(const Plan& plan, const Step& step, const std::set<ReleaseNam
 
 Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   const Step& step = game.plan.steps[index];
-  const std::set<ReleaseName> names = named(game);
+  const bool gathers = game.state == State::kGathering;
+  const std::set<ReleaseName> names = gathers ? named(game) : game.tolerates;
   const bool overridden = opened_ && opened_->steps.contains(change(step));
   const bool confirmed = unreported_ && unreported_->steps.contains(change(step));
   Obstacles found;
@@ -85,7 +86,7 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   Duration hold{0};
   for (const Seat* seat : backers_on_roster(game, index)) {
     if (!seat->release.empty() && !reporters_.empty() && !reporters_.contains(seat->party)) unseen.insert(seat->party);
-    if (seat->unattended && !old_code_reported && !confirmed && !overridden) found.lasting = true;
+    if (gathers && seat->unattended && !old_code_reported && !confirmed && !overridden) found.lasting = true;
     hold = std::max(hold, seat->hold);
   }
   for (const PartyName& party : unseen) {
@@ -94,7 +95,7 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   found.new_store = unsure_until_ > now_ && !overridden;
 
   // "In [warn and off], only a pause or a hold closes the gate, and the hold starts at the quorum."
-  Instant start = quorum_since(game, index);
+  Instant start = gathers ? quorum_since(game, index) : Instant{};
   if (mode_ == GateMode::kEnforce) {
     start = std::max(last_ended.value_or(start), rejections_ended_);
   } else {
@@ -108,8 +109,8 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
 }
 
 // How many steps from the start of the plan pass the gate.
-std::size_t Oracle::steps_passing(const Game& game) const {
-  std::size_t index = 0;
+std::size_t Oracle::steps_passing(const Game& game, std::size_t from) const {
+  std::size_t index = from;
   for (; index < game.plan.steps.size(); ++index) {
     if (!gated(game.plan, game.plan.steps[index])) continue;
     const Obstacles found = obstacles(game, index);
@@ -201,8 +202,17 @@ Reply Oracle::run(const Attend& attend) {
   // "While a gated round holds the target and has named releases, a new instance that one of its steps breaks is held
   // back."
   const Game* held = holder();
+  std::vector<Step> exposed = held != nullptr ? held->plan.steps : std::vector<Step>{};
+  if (held != nullptr && held->run && asking_ != Token{} && held->run->token == asking_ && allowed_ < exposed.size()) {
+    const std::size_t reached = std::max({allowed_, held->reported_step, held->right ? held->right->from : 0});
+    exposed.resize(std::min(exposed.size(), reached + 1));
+  }
+  if (held != nullptr && held->run && held->run->fenced && !quiet_since_ &&
+      (held->state == State::kRecovering || held->state == State::kElected)) {
+    exposed.clear();
+  }
   instance.held_back = instance.held_back && held != nullptr && mode_ == GateMode::kEnforce &&
-                       !held->tolerates.empty() && std::ranges::any_of(held->plan.steps, [&](const Step& step) {
+                       !held->tolerates.empty() && std::ranges::any_of(exposed, [&](const Step& step) {
                          return harms(held->plan, step, held->tolerates, true_release(instance));
                        });
   Reply reply = instance.held_back ? say(Verdict::kStop, held->id) : say(Verdict::kDone);

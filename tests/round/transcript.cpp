@@ -182,6 +182,14 @@ class Story {
       settings_.quiet_until.ms = 1'000'000 + millis(words.at(0));
       return {};
     }
+    if (verb == "outage-ends") {
+      settings_.outage_ended = now_;
+      return step_with(Tick{});
+    }
+    if (verb == "format") {
+      settings_.format = static_cast<std::size_t>(number(words.at(0)));
+      return {};
+    }
     if (verb == "backup") {
       backup_ = record_;
       return {};
@@ -333,6 +341,12 @@ class Story {
       }
       return remembered(plain[0], confirm);
     }
+    if (verb == "begin") {  // "begin a r1 0 backfill", "begin a r1 1 after=2"
+      BeginStep begin{request(plain.at(0)), RoundId{plain.at(1)}, token(RoundId{plain.at(1)}),
+                      static_cast<std::uint32_t>(number(plain.at(2))), has("backfill")};
+      for (const std::string& id : split(options["after"], ',')) begin.after_backfills.emplace_back(id);
+      return remembered(plain[0], begin);
+    }
     if (verb == "progress") {
       Progressed p;
       p.incarnation = IncarnationId{plain.at(0)};
@@ -428,7 +442,7 @@ class Story {
       return set;
     }
     if (verb == "register") return RegisterRelease{ReleaseName{plain.at(0)}, manifest()};  // "register v2 ships=1,2p"
-    if (verb == "rejected") return RejectedReport{PartyName{plain.at(0)}};
+    if (verb == "rejected") return RejectedReport{PartyName{plain.at(0)}, options["from"]};
     if (verb == "rebind") {
       SetTarget set;
       set.request = request("op");
@@ -473,6 +487,8 @@ class Story {
       set.compatible = options["compatible"];
       if (has("always")) set.compatible_scope = CompatibleScope::kAllSteps;
       if (has("end")) set.compatible_scope = CompatibleScope::kNone;
+      if (has("applied")) set.compatible_scope = CompatibleScope::kAppliedSteps;
+      set.confirm_backfill = StepId{options["backfill"]};
       set.known_only = has("known");
       set.confirm_unreported = has("unreported");
       set.confirm_gone = options["gone"];
@@ -546,6 +562,8 @@ class Story {
     if (!decision.broken.empty()) throw std::runtime_error("broken invariant: " + decision.broken);
     const auto again = decode(encode(decision.record));
     if (!again || *again != decision.record) throw std::runtime_error("the record does not survive its codec");
+    if (format_of(encode(decision.record)) > settings_.format)
+      throw std::runtime_error("the record exceeds the format");
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Tick>(commands[i]) || std::holds_alternative<Grace>(commands[i])) continue;
       const Reply& reply = decision.replies[i];

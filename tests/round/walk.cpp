@@ -257,6 +257,7 @@ class Walk {
       r.catalog.assign(std::move(catalog));
     }
     r.visits.clear();
+    r.annex.callers.clear();
     r.history = {};
     r.gate.gone.clear();
     for (auto& [instance, presence] : r.gate.presences.change()) {

@@ -37,6 +37,8 @@ TEST(Walk, EveryReachableStateKeepsTheInvariants) {
     std::fflush(stdout);
   }
   for (const Move& move : kMoves) {
+    // Only BeginStep takes this move, and the oracle's stories cover that.
+    if (move.from == State::kApplying && move.to == State::kSuperseded) continue;
     const std::uint64_t taken = coverage.moves[{move.from, move.to}];
     std::printf("%-13s -> %-13s %9llu\n", std::string(to_string(move.from)).c_str(),
                 std::string(to_string(move.to)).c_str(), static_cast<unsigned long long>(taken));

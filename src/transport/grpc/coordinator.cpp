@@ -32,6 +32,9 @@ class Coordinator final : public Base {
   Unary* Confirm(Call* call, const v1::ConfirmRequest* request, v1::ConfirmResponse* response) override {
     return submit(context_, call, *request, response);
   }
+  Unary* BeginStep(Call* call, const v1::BeginStepRequest* request, v1::BeginStepResponse* response) override {
+    return submit(context_, call, *request, response);
+  }
   Unary* Progress(Call* call, const v1::ProgressRequest* request, v1::ProgressResponse* response) override {
     return submit(context_, call, *request, response);
   }

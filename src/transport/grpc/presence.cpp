@@ -47,14 +47,16 @@ class PresenceCalls final : public v1::Presence::CallbackService {
       unary->fail(query.error());
       return unary.get();
     }
-    context_.service.check_release(caller_of(context_, *call), *std::move(query),
-                                   [unary, response, release = request->release()](Result<round::Compatibility> found) {
-                                     if (!found) return unary->fail(found.error());
-                                     unary->reply([response, release, found = *std::move(found)]() -> Result<void> {
-                                       *response = wire::to_check_response(found, release);
-                                       return {};
-                                     });
-                                   });
+    context_.service.check_release(
+        caller_of(context_, *call), *std::move(query),
+        [unary, response, release = request->release(),
+         applied = request->has_applied()](Result<round::Compatibility> found) {
+          if (!found) return unary->fail(found.error());
+          unary->reply([response, release, applied, found = *std::move(found)]() -> Result<void> {
+            *response = wire::to_check_response(found, release, applied);
+            return {};
+          });
+        });
     return unary.get();
   }
 

@@ -220,11 +220,12 @@ struct Handlers::Impl {
         request, [](v1::CheckReleaseRequest& m, const std::string& name) { m.set_target(name); });
     auto query = message ? wire::to_query(*message) : std::unexpected(message.error());
     if (!query) return ticket.respond(answer_error(query.error()));
-    service.check_release(request.caller, *std::move(query),
-                          [ticket, release = message->release()](Result<round::Compatibility> found) {
-                            ticket.respond(found ? answer_message(wire::to_check_response(*found, release))
-                                                 : answer_error(found.error()));
-                          });
+    service.check_release(
+        request.caller, *std::move(query),
+        [ticket, release = message->release(), applied = message->has_applied()](Result<round::Compatibility> found) {
+          ticket.respond(found ? answer_message(wire::to_check_response(*found, release, applied))
+                               : answer_error(found.error()));
+        });
   }
 
   void report_activity(const Request& request, const Ticket& ticket) {
@@ -252,7 +253,7 @@ struct Handlers::Impl {
   void refuse_report(const Request& request, const Ticket& ticket) {
     v1::AttendRequest report;
     if (wire::from_json(request.body, &report) && !report.ended()) {
-      service.note_rejected_report(request.match.name, report.party());
+      service.note_rejected_report(request.caller, request.match.name, report.party());
     }
     ticket.respond(respond_with(*request.refusal));
   }
@@ -437,6 +438,8 @@ struct Handlers::Impl {
         return submit<v1::RenewRequest, v1::RenewResponse>(request, ticket);
       case Operation::kConfirm:
         return submit<v1::ConfirmRequest, v1::ConfirmResponse>(request, ticket);
+      case Operation::kBeginStep:
+        return submit<v1::BeginStepRequest, v1::BeginStepResponse>(request, ticket);
       case Operation::kProgress:
         return submit<v1::ProgressRequest, v1::ProgressResponse>(request, ticket);
       case Operation::kReport:

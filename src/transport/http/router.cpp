@@ -25,6 +25,7 @@ constexpr Route kRoutes[] = {
     {kPost, "/v1/targets/{target}/join", Operation::kJoin, "Join"},
     {kPost, "/v1/targets/{target}/renew", Operation::kRenew, "Renew"},
     {kPost, "/v1/targets/{target}/confirm", Operation::kConfirm, "Confirm"},
+    {kPost, "/v1/targets/{target}/begin-step", Operation::kBeginStep, "BeginStep"},
     {kPost, "/v1/targets/{target}/progress", Operation::kProgress, "Progress"},
     {kPost, "/v1/targets/{target}/report", Operation::kReport, "Report"},
     {kPost, "/v1/targets/{target}/leave", Operation::kLeave, "Leave"},

@@ -27,6 +27,7 @@ enum class Operation : std::uint8_t {
   kJoin,
   kRenew,
   kConfirm,
+  kBeginStep,
   kProgress,
   kReport,
   kLeave,

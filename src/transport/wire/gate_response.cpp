@@ -23,6 +23,8 @@ v1::Compatibility compatibility_of(const round::Compatibility& compatibility, co
   v1::Compatibility message;
   message.set_kind(static_cast<v1::Compatibility::Kind>(1 + static_cast<int>(compatibility.kind)));
   message.set_step(compatibility.step.value);
+  message.set_unfinished(compatibility.state != round::StepState::kApplied);
+  message.set_release(compatibility.name.value);
   message.set_text(round::describe(compatibility, release.empty() ? "this release" : "release " + release));
   return message;
 }
@@ -96,6 +98,7 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
   gate.set_unconfirmed(view.unconfirmed);
   gate.set_step(r.plan.steps[view.step].id.value);
   gate.set_paused(view.paused);
+  gate.set_yield(round::must_yield(record, r, now));
   gate.set_on_hold(gate.shut() && view.on_hold(record.gate.mode));
 }
 
@@ -125,8 +128,10 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
   }
 }
 
-v1::CheckReleaseResponse to_check_response(const round::Compatibility& compatibility, const std::string& release) {
+v1::CheckReleaseResponse to_check_response(const round::Compatibility& compatibility, const std::string& release,
+                                           bool used_applied) {
   v1::CheckReleaseResponse response;
+  response.set_used_applied(used_applied);
   *response.mutable_compatibility() = compatibility_of(compatibility, release);
   return response;
 }

@@ -14,6 +14,7 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
 void write_gate(const round::Record& record, Instant now, v1::Target* message);
 
 // `release` is the name to use in the text; it may be empty.
-v1::CheckReleaseResponse to_check_response(const round::Compatibility& compatibility, const std::string& release);
+v1::CheckReleaseResponse to_check_response(const round::Compatibility& compatibility, const std::string& release,
+                                           bool used_applied = false);
 
 }  // namespace syzygy::wire

@@ -430,6 +430,17 @@ Result<std::optional<round::Activity>> activity_of(const v1::StepProgress& progr
 
 }  // namespace
 
+Result<TargetCommand> to_command(const v1::BeginStepRequest& request) {
+  SYZYGY_READ(id, request_id(request.has_request(), request.request()));
+  round::BeginStep begin{.request = std::move(id),
+                         .round = RoundId(request.round_id()),
+                         .token = Token(request.token()),
+                         .step_index = request.step_index(),
+                         .backfill = request.backfill()};
+  for (const std::string& backfill : request.after_backfills()) begin.after_backfills.emplace_back(backfill);
+  return TargetCommand{request.target(), std::move(begin)};
+}
+
 Result<TargetCommand> to_command(const v1::ProgressRequest& request) {
   if (!request.has_progress()) return missing("progress", "set it to the applier's current step");
   SYZYGY_READ(activity, activity_of(request.progress()));
@@ -643,6 +654,14 @@ Result<TargetCommand> to_command(const v1::SetGateRequest& request) {
   set.compatible = request.compatible();
   if (request.compatible_always()) set.compatible_scope = round::CompatibleScope::kAllSteps;
   if (request.compatible_end()) set.compatible_scope = round::CompatibleScope::kNone;
+  if (!request.compatible_with_applied().empty()) {
+    if (!request.compatible().empty()) {
+      return invalid("compatible_with_applied", "it cannot be combined with compatible; set only one of them");
+    }
+    set.compatible = request.compatible_with_applied();
+    set.compatible_scope = round::CompatibleScope::kAppliedSteps;
+  }
+  set.confirm_backfill = StepId(request.confirm_backfill());
   set.known_only = !request.new_name();
   return TargetCommand{request.target(), std::move(set)};
 }
@@ -652,6 +671,10 @@ Result<api::ReleaseQuery> to_query(const v1::CheckReleaseRequest& request) {
   if (request.has_manifest()) {
     SYZYGY_READ(manifest, manifest_of(request.manifest()));
     query.manifest = std::move(manifest);
+  }
+  if (request.has_applied()) {
+    SYZYGY_READ(applied, listed_steps_of(request.applied().steps(), "applied.steps"));
+    query.applied = std::move(applied);
   }
   return query;
 }

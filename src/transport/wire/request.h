@@ -26,6 +26,7 @@ struct TargetCommand {
 Result<TargetCommand> to_command(const v1::JoinRequest& request);
 Result<TargetCommand> to_command(const v1::RenewRequest& request);
 Result<TargetCommand> to_command(const v1::ConfirmRequest& request);
+Result<TargetCommand> to_command(const v1::BeginStepRequest& request);
 Result<TargetCommand> to_command(const v1::ProgressRequest& request);
 Result<TargetCommand> to_command(const v1::ReportRequest& request);
 Result<TargetCommand> to_command(const v1::LeaveRequest& request);

@@ -424,6 +424,9 @@ v1::TargetSummary to_summary(const engine::TargetState& state) {
 void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response) {
   *response->mutable_now() = to_proto(now);
   if (!health.ready) response->set_not_ready(health.why);
+  response->set_store_format(static_cast<std::uint32_t>(health.format));
+  response->set_newest_format(round::kRecordVersion);
+  response->set_frozen_targets(static_cast<std::uint32_t>(health.frozen_targets));
 }
 
 v1::Event to_proto(const round::Event& event) {
@@ -488,6 +491,16 @@ Result<void> to_response(const engine::TargetAnswer& answer, v1::ConfirmResponse
   response->set_from_step(static_cast<std::uint32_t>(answer.reply.from_step));
   write_target(answer, response->mutable_target());
   *response->mutable_lease_left() = to_proto(answer.lease_left);
+  return {};
+}
+
+Result<void> to_response(const engine::TargetAnswer& answer, v1::BeginStepResponse* response) {
+  if (auto ok = accepted(answer); !ok) return ok;
+  response->set_verdict(value_of(answer.reply.verdict));
+  response->set_notice(answer.reply.notice);
+  // Most answers are PROCEED, and a plan can have thousands of steps.
+  if (answer.reply.verdict == round::Verdict::kStop) write_target(answer, response->mutable_target());
+  if (answer.state) response->set_revision(answer.state->record.revision.value);
   return {};
 }
 

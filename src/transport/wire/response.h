@@ -28,6 +28,7 @@ google::protobuf::Timestamp to_proto(Instant instant);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::JoinResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::RenewResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ConfirmResponse* response);
+Result<void> to_response(const engine::TargetAnswer& answer, v1::BeginStepResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ProgressResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::ReportResponse* response);
 Result<void> to_response(const engine::TargetAnswer& answer, v1::LeaveResponse* response);

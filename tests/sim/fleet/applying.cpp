@@ -14,7 +14,14 @@ bool Clients::is_lost(Process& process) {
   if (!world_.strikes(world_.shape.lost_applier_rate)) return false;
   world_.trace([&] { return name_of(process) + " is killed"; });
   world_.count(Count::kLostApplier);
+  process.killed = true;
   exit(process, false);
+  if (process.votes() && !process.vote_replaced && world_.random.chance(500)) {
+    Invocation retry = process.invocation;
+    retry.is_retry = true;
+    world_.count(Count::kRetriedJob);
+    world_.after(1ms, [this, retry] { run(retry); });
+  }
   return true;
 }
 
@@ -47,7 +54,8 @@ round::Finding Clients::compare(const Process& process, const round::Round& roun
 void Clients::claim(Process& process, const RoundId& id) {
   if (process.round == id && is_lost(process)) return;
   const round::Round& round = *find(id);
-  Run run{id, world_.application.changes_of(round.plan)};
+  Run run{id, world_.application.changes_of(round.plan), 0, round.plan.opaque};
+  const bool recovers = round.last_run.has_value();
   round::Confirm confirm;
   confirm.request = process.next_request();
   confirm.round = id;
@@ -60,16 +68,42 @@ void Clients::claim(Process& process, const RoundId& id) {
     return;
   }
   run.done = reply.from_step;
+  facts_.applier_asks = false;
+  if (recovers && !run.opaque) safety_.note_gate_passed();
+  begin_change(process, run);
+}
+
+void Clients::begin_change(Process& process, const Run& run) {
+  if (process.client == Client::kReleased || (run.opaque && run.done > 0)) return schedule_change(process, run);
+  const round::Reply reply = world_.call(
+      round::BeginStep{process.next_request(), run.round, process.token, static_cast<std::uint32_t>(run.done)});
+  if (reply.verdict == round::Verdict::kWait) {
+    return world_.after(5s, [this, &process, run] { begin_change(process, run); });
+  }
+  if (reply.verdict != round::Verdict::kProceed) {
+    world_.count(Count::kStoppedRun);
+    process.phase = Process::Phase::kWaiting;
+    return;
+  }
+  if (run.done < run.changes.size()) {
+    facts_.applier_asks = !run.opaque;
+    facts_.begun = run.changes[run.done];
+    safety_.check_start(run.changes[run.done]);
+  }
   schedule_change(process, run);
 }
 
 void Clients::schedule_change(Process& process, const Run& run) {
-  world_.after(world_.between(10s, 20min), [this, &process, run] { make_change(process, run); });
+  const bool slow = world_.random.chance(world_.shape.slow_step_rate);
+  world_.after(slow ? world_.between(1h, 8h) : world_.between(10s, 20min),
+               [this, &process, run] { make_change(process, run); });
 }
 
 void Clients::make_change(Process& process, Run run) {
   Application& application = world_.application;
+  if (is_lost(process)) return;  // the step is rolled back
   if (world_.strikes(world_.shape.failure_rate)) {
+    failed_.insert(run.round);
     world_.count(Count::kFailedRun);
     return report(process, run, round::RunResult::kFailed);
   }
@@ -85,7 +119,7 @@ void Clients::make_change(Process& process, Run run) {
   if (complete && process.invocation.kind == Invocation::Kind::kRevert) world_.count(Count::kRevert);
   if (is_lost(process)) return;
   if (complete) return report(process, run, round::RunResult::kSucceeded);
-  schedule_change(process, run);
+  begin_change(process, run);
 }
 
 void Clients::report(Process& process, const Run& run, round::RunResult result) {

@@ -119,6 +119,7 @@ void Clients::join(Process& process) {
   if (reply.verdict == Verdict::kWait || process.settling) return;
   if (reply.verdict == Verdict::kFailed) return acknowledge(process, process.round);
   if (reply.verdict == Verdict::kApplied) return succeed(process);
+  if (invocation.is_retry && reply.verdict == Verdict::kDone) check_retry_may_exit(process);
   if (first && process.votes()) {
     answered_.push_back({invocation.region, invocation.release, process.quorum, process.round, world_.now() + 1ms});
   }
@@ -149,6 +150,20 @@ void Clients::record_join(Process& process, const round::Reply& reply) {
       other->vote_replaced = true;
     }
   }
+}
+
+// The daemon cannot know that a process of another region was killed, too.
+void Clients::check_retry_may_exit(const Process& retry) {
+  const round::Round* round = find(retry.round);
+  if (round == nullptr || !holds_target(round->state)) return;
+  const auto may_finish = [&](const Process& other) {
+    const bool own_region = other.invocation.region == retry.invocation.region;
+    const bool in_round =
+        std::ranges::count(round->members, other.request.incarnation, &round::Member::incarnation) > 0;
+    return &other != &retry && in_round && (other.phase != Process::Phase::kExited || (other.killed && !own_region));
+  };
+  if (std::ranges::any_of(processes_, may_finish)) return;
+  world_.fail(Property::kLiveness, name_of(retry) + " exits 0, although no process is left to finish its round");
 }
 
 // Returns whether the process did anything.
@@ -204,6 +219,9 @@ void Clients::succeed(Process& process) {
 }
 
 void Clients::acknowledge(Process& process, const RoundId& failed) {
+  if (find(failed)->last_run && !failed_.contains(failed)) {
+    world_.fail(Property::kLiveness, name_of(process) + " fails, although no migration has failed");
+  }
   round::Leave leave;
   leave.request = process.next_request();
   leave.party = party_of(process.invocation.region);

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "tests/sim/fleet/facts.h"
@@ -25,6 +26,7 @@ struct Invocation {
   std::size_t release = 0;
   Duration timeout = 30min;
   bool unattended = false;
+  bool is_retry = false;      // of a job that was killed a moment ago
   std::size_t revert_to = 0;  // the number of migrations that stay
   std::function<void(bool succeeded)> on_exit = {};
 };
@@ -57,6 +59,7 @@ class Clients {
     Changes changes;  // that it joined with
     Changes prefix;   // that the daemon offered
     RoundId round;
+    bool killed = false;
     bool settling = false;
     bool vote_replaced = false;  // its region has since withdrawn it, or voted for another release
     Token token;                 // of its last grant
@@ -69,6 +72,7 @@ class Clients {
     RoundId round;
     Changes changes;
     std::size_t done = 0;
+    bool opaque = false;  // one step for the daemon, however many changes
   };
 
   // clients.cpp
@@ -76,6 +80,7 @@ class Clients {
   round::Join join_of(Process& process);
   void join(Process& process);
   void record_join(Process& process, const round::Reply& reply);
+  void check_retry_may_exit(const Process& retry);
   bool follow(Process& process);
   void rejoin(Process& process);
   void succeed(Process& process);
@@ -90,6 +95,7 @@ class Clients {
   void accept_grant(Process& process, const round::Round& round);
   [[nodiscard]] round::Finding compare(const Process& process, const round::Round& round) const;
   void claim(Process& process, const RoundId& id);
+  void begin_change(Process& process, const Run& run);
   void schedule_change(Process& process, const Run& run);
   void make_change(Process& process, Run run);
   void report(Process& process, const Run& run, round::RunResult result);
@@ -101,6 +107,7 @@ class Clients {
   std::deque<Process> processes_;
   std::vector<Process*> active_;
   std::vector<Caller> answered_;
+  std::set<RoundId> failed_;  // in which a migration has failed
 };
 
 }  // namespace syzygy::fleet

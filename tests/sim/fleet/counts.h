@@ -24,6 +24,10 @@ namespace syzygy::fleet {
   X(kTimeout, "calls that timed out") \
   X(kFailedRun, "failed runs") \
   X(kLostApplier, "lost appliers") \
+  X(kRetriedJob, "killed jobs retried") \
+  X(kStoppedRun, "runs stopped at the gate before a step") \
+  X(kDaemonOutage, "outages of the daemon") \
+  X(kStartDuringOutage, "old instances started during an outage") \
   X(kRevert, "reverts applied") \
   X(kCanary, "canaries") \
   X(kScaleToZero, "regions scaled to zero") \

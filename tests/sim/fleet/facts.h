@@ -25,10 +25,11 @@ struct Instance {
   State state = State::kStarting;
   bool has_served = false;
   bool partitioned = false;
+  bool backing_off = false;           // it started during an outage, and its sidecar has not retried yet
   std::optional<Instant> contact_at;  // its last report that reached the daemon, accepted or not
   std::optional<Instant> heard_at;    // its last accepted report
   Instant end_told_at = kNever;       // by its sidecar, its successor or the operator
-  bool unseen = false;  // the daemon could not know of it when the current run was elected, or when it started later
+  bool unseen = false;  // the daemon could not know of it when the gate was last asked, or when it started later
 };
 
 struct Vote {
@@ -58,6 +59,8 @@ struct Facts {
   std::optional<Instant> rejected_at;  // the last rejected report
   std::optional<Override> last_override;
   bool paused = false;
+  bool applier_asks = false;    // the current run has asked the gate, and will again before each drop
+  std::optional<Change> begun;  // the change that it last asked for
 
   [[nodiscard]] const Release& release_of(const Instance& instance) const {
     const Application& application = world.application;

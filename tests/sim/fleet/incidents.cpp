@@ -4,13 +4,17 @@ namespace syzygy::fleet {
 
 void Incidents::begin() {
   const Shape& shape = world_.shape;
-  clients_.on_elected = [this](const Changes& changes) { start_during_run(changes); };
+  clients_.on_elected = [this](const Changes& changes) {
+    start_during_run(changes);
+    incident_during_run();
+  };
   schedule(shape.rollbacks, &Incidents::rollback);
   schedule(shape.scale_downs, &Incidents::scale_down);
   schedule(shape.lost_nodes, &Incidents::lost_node);
   schedule(shape.partitions, &Incidents::partition);
   schedule(shape.rejects_reports ? 1 : 0, &Incidents::wrong_token);
   schedule(shape.outages, &Incidents::outage);
+  schedule(shape.daemon_outages, &Incidents::daemon_outage);
   schedule(shape.pauses, &Incidents::pause);
   schedule(shape.overrides, &Incidents::override_gate);
   schedule(shape.reverts, &Incidents::revert);
@@ -50,16 +54,28 @@ void Incidents::run_job(std::size_t region, std::size_t release, Duration durati
   if (job != nullptr) world_.after(duration, [this, job] { instances_.stop(*job); });
 }
 
-// Starts the newest release that uses a column which the run removes.
+std::size_t Incidents::newest_user_of(const Change& change) const {
+  const Application& application = world_.application;
+  std::size_t release = application.newest();
+  while (release > 0 && !application.release(release).uses[application.migration(change.migration).column]) --release;
+  return release;
+}
+
+// Starts a release that uses a column which the run removes.
 void Incidents::start_during_run(const Changes& changes) {
   const Application& application = world_.application;
   if (changes.empty() || !world_.strikes(world_.shape.start_during_run_rate)) return;
   const Change& change = changes[world_.random.below(changes.size())];
   if (!application.removes_column(change)) return;
-  std::size_t release = application.newest();
-  while (release > 0 && !application.release(release).uses[application.migration(change.migration).column]) --release;
-  world_.after(world_.between(1s, 10min), [this, release] {
+  world_.after(world_.between(1s, 10min), [this, release = newest_user_of(change)] {
     if (const auto region = any_region()) run_job(*region, release, world_.between(10min, 3h));
+  });
+}
+
+void Incidents::incident_during_run() {
+  if (world_.now() > kWeekEnds - 24h || !world_.strikes(world_.shape.incident_during_run_rate)) return;
+  world_.after(world_.between(1s, 20min), [this] {
+    if (const auto region = any_region()) world_.random.chance(700) ? rollback(*region) : pause(*region);
   });
 }
 
@@ -118,6 +134,18 @@ void Incidents::outage(std::size_t region) {
   pipelines_.take_down(region, world_.random.chance(600));
   if (world_.random.chance(800)) operator_.excuse(region, world_.between(6h, 48h));
   world_.after(world_.between(4h, 36h), [this, region] { pipelines_.bring_up(region); });
+}
+
+// It may outlast the hold. Meanwhile old code starts that the next drop would break.
+void Incidents::daemon_outage(std::size_t region) {
+  const Application& application = world_.application;
+  const Duration duration = world_.random.chance(500) ? world_.between(1s, 10min) : world_.shape.hold + 30min;
+  const Changes drops = application.pending(application.release(application.newest()).migrations, Stage::kPostDeploy);
+  if (!drops.empty()) {
+    instances_.start_during_outage(region, newest_user_of(drops.front()), duration, world_.between(10min, 3h));
+  }
+  world_.stop_daemon(duration);
+  world_.count(Count::kDaemonOutage);
 }
 
 void Incidents::pause(std::size_t) { operator_.pause(world_.between(2h, 24h)); }

@@ -26,7 +26,9 @@ class Incidents {
   std::optional<std::size_t> any_region();
   Instance* any_serving(std::size_t region);
   void run_job(std::size_t region, std::size_t release, Duration duration);
+  [[nodiscard]] std::size_t newest_user_of(const Change& change) const;
   void start_during_run(const Changes& changes);
+  void incident_during_run();
 
   bool try_rollback(std::size_t region, std::size_t release);
   void rollback(std::size_t region);
@@ -35,6 +37,7 @@ class Incidents {
   void partition(std::size_t region);
   void wrong_token(std::size_t region);
   void outage(std::size_t region);
+  void daemon_outage(std::size_t region);
   void pause(std::size_t region);
   void override_gate(std::size_t region);
   void revert(std::size_t region);

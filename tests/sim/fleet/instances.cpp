@@ -6,6 +6,7 @@ namespace syzygy::fleet {
 namespace {
 
 constexpr Duration kHeartbeat = kPresenceLease * 9 / 20;
+constexpr Duration kSidecarRetryMax = 24s;
 
 }  // namespace
 
@@ -38,14 +39,7 @@ bool Instances::passes_wait(const Start& start) {
   return false;
 }
 
-Instance* Instances::start(const Start& start) {
-  if (start.role != Instance::Role::kSecondService && !passes_wait(start)) {
-    world_.trace([&] {
-      return "wait fails for " + world_.application.release(start.release).name.value + " in " +
-             party_of(start.region).value;
-    });
-    return nullptr;
-  }
+Instance& Instances::create(const Start& start) {
   safety_.look_for_election();  // an earlier election must not be judged with this instance
   Instance& instance = facts_.instances.emplace_back();
   instance.name = world_.fresh_id("i");
@@ -54,6 +48,31 @@ Instance* Instances::start(const Start& start) {
   instance.release = start.release;
   instance.started_at = world_.now();
   world_.trace([&] { return facts_.describe(instance) + " starts"; });
+  return instance;
+}
+
+void Instances::start_during_outage(std::size_t region, std::size_t release, Duration outage, Duration lifetime) {
+  if (!world_.application.has_columns_of(world_.application.release(release))) return;
+  Instance& instance = create({region, release, Instance::Role::kJob});
+  instance.backing_off = instance.unseen = true;
+  serve(instance);
+  world_.count(Count::kStartDuringOutage);
+  world_.after(outage + world_.between(1s, kSidecarRetryMax), [this, &instance] {
+    instance.backing_off = false;
+    if (instance.state != Instance::State::kEnded && !instance.partitioned) report(instance);
+  });
+  world_.after(outage + lifetime, [this, &instance] { stop(instance); });
+}
+
+Instance* Instances::start(const Start& start) {
+  if (start.role != Instance::Role::kSecondService && !passes_wait(start)) {
+    world_.trace([&] {
+      return "wait fails for " + world_.application.release(start.release).name.value + " in " +
+             party_of(start.region).value;
+    });
+    return nullptr;
+  }
+  Instance& instance = create(start);
   report(instance, start.replaces);
   if (!instance.heard_at) {  // a sidecar whose report is rejected lets its application start
     instance.unseen = true;

@@ -22,6 +22,8 @@ class Instances {
   };
   // nullptr if `wait` fails, or the application exits because a column is missing. The instance may be held back.
   Instance* start(const Start& start);
+  // The daemon has just gone down for `outage`. The instance starts unreported.
+  void start_during_outage(std::size_t region, std::size_t release, Duration outage, Duration lifetime);
   void stop(Instance& instance);
   // It ends without a report.
   void lose(Instance& instance);
@@ -34,12 +36,14 @@ class Instances {
   // Those that have not ended.
   std::vector<Instance*> where(const std::function<bool(const Instance&)>& chosen);
   [[nodiscard]] bool is_reporting(const Instance& instance) const {
-    return instance.state != Instance::State::kEnded && !instance.partitioned && !rejected_[instance.region];
+    return instance.state != Instance::State::kEnded && !instance.partitioned && !instance.backing_off &&
+           !rejected_[instance.region];
   }
   [[nodiscard]] bool any_rejected() const { return rejected_.any(); }
 
  private:
   bool passes_wait(const Start& start);
+  Instance& create(const Start& start);
   [[nodiscard]] round::Attend attend_of(const Instance& instance) const;
   void report(Instance& instance, Instance* replaces = nullptr, const std::vector<Instance*>& batched = {});
   void serve(Instance& instance);

@@ -23,6 +23,7 @@ bool is_known_safe(const Facts& facts, const Instance& instance, std::size_t dro
 Instant hold_ends(const Facts& facts, std::size_t drop) {
   // The daemon extends a rejection by up to half a lease, to save writes.
   Instant from = facts.rejected_at ? *facts.rejected_at + kPresenceLease * 3 / 2 : kWeekBegins;
+  if (facts.rejected_at) from = std::max(from, facts.world.reports_due());  // it may have ended only at the restart
   for (const Instance& instance : facts.instances) {
     if (instance.heard_at && !is_known_safe(facts, instance, drop)) from = std::max(from, facts.known_end(instance));
   }
@@ -60,7 +61,7 @@ void check_liveness(World& world, const Facts& facts, std::span<const Caller> ca
     };
     if (std::ranges::none_of(callers, needs_whole_plan)) drops.resize(1);
 
-    Instant due = world.now();
+    Instant due = std::max(world.now(), world.reports_due());
     for (const Change& drop : drops) due = std::max(due, hold_ends(facts, drop.migration));
     if (due >= std::min(world.next_instant(), caller.leaves_at)) continue;
     const auto voted = [&](const Change& drop) { return all_have_voted(facts, caller, drop.migration, due); };

@@ -44,6 +44,10 @@ constexpr std::array kMutants{
     MUTANT(lent_quorum_ignored, kVotes),
     MUTANT(abort_keeps_ballots, kVotes),
     MUTANT(nobody_stays, kLiveness),
+    MUTANT(outage_ignored, kInstances),
+    MUTANT(gate_asked_once, kInstances),
+    MUTANT(recovery_skips_gate, kInstances),
+    MUTANT(retry_trusts_predecessor, kLiveness),
 };
 #undef MUTANT
 

@@ -27,18 +27,35 @@ void Safety::look_for_election() {
   if (holder == nullptr) return;
   reverting_ = holder->plan.steps.front().direction == Direction::kDown;
 
+  facts_.applier_asks = false;
+  note_gate_passed();
+  for (const Change& change : world_.application.changes_of(holder->plan)) {
+    if (!world_.application.removes_column(change) || world_.application.is_done(change)) continue;
+    check_pause(change);
+    if (reverting_) continue;  // a revert has neither votes nor a hold
+    check_votes(change);
+    check_hold(change);
+  }
+}
+
+void Safety::note_gate_passed() {
   override_ = facts_.last_override;
   if (override_ && world_.now() >= override_->at + 24h) override_.reset();
   for (Instance& instance : facts_.instances) {
     instance.unseen = instance.partitioned && (!instance.heard_at || facts_.known_end(instance) <= world_.now());
   }
-  for (const Change& change : world_.application.changes_of(holder->plan)) {
-    if (!world_.application.removes_column(change) || world_.application.is_done(change)) continue;
-    if (facts_.paused) world_.fail(Property::kPause, world_.application.describe({change}) + " started during a pause");
-    if (reverting_) continue;  // a revert has neither votes nor a hold
-    check_votes(change);
-    check_hold(change);
-  }
+}
+
+void Safety::check_start(const Change& change) {
+  if (!world_.application.removes_column(change)) return;
+  note_gate_passed();
+  check_pause(change);
+  if (!reverting_) check_hold(change);
+  check_instances(change, " started under ");
+}
+
+void Safety::check_pause(const Change& change) {
+  if (facts_.paused) world_.fail(Property::kPause, world_.application.describe({change}) + " started during a pause");
 }
 
 // Some group of current votes for the drop must be as large as each of them asked, less the excused regions it counted.
@@ -77,17 +94,21 @@ void Safety::check_hold(const Change& drop) {
   if (just_ended && world_.shape.hold > 0h) world_.count(Count::kElectedAtEndOfHold);
 }
 
-void Safety::check_change(const Change& change, Client client) {
-  if (!world_.application.removes_column(change)) return;
+void Safety::check_instances(const Change& change, const char* verb) {
   for (const Instance& instance : facts_.instances) {
     if (instance.state != Instance::State::kServing || !uses(instance, change)) continue;
     if (is_overridden(instance, change)) {
       world_.count(Count::kDropUnderOverride);
     } else if (!instance.unseen) {
-      world_.fail(Property::kInstances, world_.application.describe({change}) + " ran under " +
-                                            facts_.describe(instance) + ", which uses the column");
+      world_.fail(Property::kInstances,
+                  world_.application.describe({change}) + verb + facts_.describe(instance) + ", which uses the column");
     }
   }
+}
+
+void Safety::check_change(const Change& change, Client client) {
+  if (!world_.application.removes_column(change)) return;
+  check_instances(change, " ran under ");
   if (change.direction == Direction::kDown) return;
   world_.count(Count::kDrop);
   if (client == Client::kReleased) world_.count(Count::kDropByReleasedClient);
@@ -114,6 +135,7 @@ void Safety::check_can_deploy(std::size_t index, const round::Compatibility& ans
   }
   bool safe = application.has_columns_of(release);
   for (const Change& change : holder != nullptr ? application.changes_of(holder->plan) : Changes{}) {
+    if (facts_.applier_asks && facts_.begun != change) continue;  // the gate will see the release's instances
     if (application.removes_column(change) && release.uses[application.migration(change.migration).column])
       safe = false;
   }

@@ -14,13 +14,19 @@ class Safety {
 
   // Judges the votes, the hold and the pause if a round was elected since the last look.
   void look_for_election();
-  // The applier is about to make this change.
+  // The daemon has looked at the gate again, and lets a recovered run continue or a step begin.
+  void note_gate_passed();
+  // The same, for an applier that has asked for this change: the hold and the pause are judged again.
+  void check_start(const Change& change);
+  // The applier is about to commit this change.
   void check_change(const Change& change, Client client);
   void check_can_deploy(std::size_t release, const round::Compatibility& answer);
   // An instance was allowed to start on a schema that lacks one of its columns.
   void check_broken_start(const Instance& instance, bool warned);
 
  private:
+  void check_instances(const Change& change, const char* verb);
+  void check_pause(const Change& change);
   void check_votes(const Change& drop);
   void check_hold(const Change& drop);
   [[nodiscard]] bool is_overridden(const Instance& instance, const Change& change) const;
@@ -30,7 +36,7 @@ class Safety {
   Facts& facts_;
   RoundId running_;
   bool reverting_ = false;
-  std::optional<Override> override_;  // that was in force at the election
+  std::optional<Override> override_;  // that was in force when the gate was last asked
 };
 
 }  // namespace syzygy::fleet

@@ -52,6 +52,10 @@ Shape draw_shape(sim::Random& random) {
   // only if the report directly follows the instance's own `wait`.
   shape.reuses_names = shape.all_clients_current() && !shape.rejects_reports &&
                        (shape.partitions == 0 || shape.expire_after == 0h) && random.chance(200);
+  shape.incident_during_run_rate = sometimes(400, 400);
+  shape.slow_step_rate = sometimes(400, 500);
+  // Facts::known_end() does not model how an outage postpones expiry.
+  if (!shape.reuses_names && shape.expire_after == 0h) shape.daemon_outages = sometimes(500, 4);
   return shape;
 }
 

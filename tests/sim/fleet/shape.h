@@ -53,13 +53,16 @@ struct Shape {
   unsigned failure_rate = 0;
   unsigned lost_applier_rate = 0;
   unsigned start_during_run_rate = 0;
+  unsigned incident_during_run_rate = 0;  // a rollback or a pause
+  unsigned slow_step_rate = 0;
 
   // Incidents per week.
   unsigned rollbacks = 0;
   unsigned scale_downs = 0;
   unsigned lost_nodes = 0;
   unsigned partitions = 0;
-  unsigned outages = 0;
+  unsigned outages = 0;  // of a region
+  unsigned daemon_outages = 0;
   unsigned pauses = 0;
   unsigned overrides = 0;
   unsigned reverts = 0;

@@ -36,6 +36,7 @@ Week simulate_week(std::uint64_t seed, Options options) {
   pipelines.begin();
   const Application& application = world.application;
   while (true) {
+    if (world.is_daemon_down()) world.advance();
     const std::vector<Caller> callers = clients.react();
     instances.retry_held_back();
     check_liveness(world, facts, callers);

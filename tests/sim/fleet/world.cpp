@@ -24,11 +24,21 @@ void World::after(Duration delay, std::function<void()> action) { actions_.empla
 
 Instant World::next_action() const { return actions_.empty() ? kNever : std::max(actions_.begin()->first, now_ + 1ms); }
 
-Instant World::next_instant() const { return std::min(next_action(), wake_at_.value_or(kNever)); }
+void World::stop_daemon(Duration duration) {
+  trace([&] { return "the daemon is down for " + describe(duration); });
+  settings_.outage_ended = now_ + duration;
+  restarts_ = true;
+}
+
+Instant World::next_instant() const {
+  return restarts_ ? settings_.outage_ended : std::min(next_action(), wake_at_.value_or(kNever));
+}
 
 void World::advance() {
   now_ = next_instant();
-  if (wake_at_ == now_) {
+  if (std::exchange(restarts_, false)) {
+    call(round::Grace{fresh_id("boot")});
+  } else if (wake_at_ == now_) {
     call(round::Tick{});
   } else {
     actions_.extract(actions_.begin()).mapped()();

@@ -58,6 +58,11 @@ class World {
 
   // No two actions run in the same millisecond.
   void after(Duration delay, std::function<void()> action);
+  // The daemon is down for this long. Every action waits for it, as a client retries.
+  void stop_daemon(Duration duration);
+  [[nodiscard]] bool is_daemon_down() const { return restarts_; }
+  // When the sidecars have had time to report after the last outage.
+  [[nodiscard]] Instant reports_due() const { return settings_.outage_ended + settings_.report_retry; }
   // When advance() will run the next action or Tick.
   [[nodiscard]] Instant next_instant() const;
   void advance();
@@ -89,6 +94,7 @@ class World {
   round::Settings settings_;
   round::Record record_;
   std::optional<Instant> wake_at_;
+  bool restarts_ = false;  // at settings_.outage_ended
   Instant now_ = kWeekBegins;
   std::multimap<Instant, std::function<void()>> actions_;
   std::uint64_t ids_ = 0;

@@ -26,6 +26,7 @@ TEST(Router, FindsEveryOperation) {
       {"POST", "/v1/targets/orders/join", Operation::kJoin, "orders"},
       {"POST", "/v1/targets/orders/renew", Operation::kRenew, "orders"},
       {"POST", "/v1/targets/orders/confirm", Operation::kConfirm, "orders"},
+      {"POST", "/v1/targets/orders/begin-step", Operation::kBeginStep, "orders"},
       {"POST", "/v1/targets/orders/progress", Operation::kProgress, "orders"},
       {"POST", "/v1/targets/orders/report", Operation::kReport, "orders"},
       {"POST", "/v1/targets/orders/leave", Operation::kLeave, "orders"},
