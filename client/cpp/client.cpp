@@ -319,6 +319,9 @@ Result<v1::RenewResponse> Client::renew(const v1::RenewRequest& request, const B
 Result<v1::ConfirmResponse> Client::confirm(const v1::ConfirmRequest& request, const Bound& bound) {
   return impl_->call<v1::ConfirmResponse>(request, bound);
 }
+Result<v1::BeginStepResponse> Client::begin_step(const v1::BeginStepRequest& request, const Bound& bound) {
+  return impl_->call<v1::BeginStepResponse>(request, bound);
+}
 Result<v1::ProgressResponse> Client::progress(const v1::ProgressRequest& request, const Bound& bound) {
   return impl_->call<v1::ProgressResponse>(request, bound);
 }

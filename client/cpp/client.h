@@ -73,6 +73,7 @@ class Client {
   Result<v1::JoinResponse> join(const v1::JoinRequest& request, const Bound& bound);
   Result<v1::RenewResponse> renew(const v1::RenewRequest& request, const Bound& bound);
   Result<v1::ConfirmResponse> confirm(const v1::ConfirmRequest& request, const Bound& bound);
+  Result<v1::BeginStepResponse> begin_step(const v1::BeginStepRequest& request, const Bound& bound);
   Result<v1::ProgressResponse> progress(const v1::ProgressRequest& request, const Bound& bound);
   Result<v1::ReportResponse> report(const v1::ReportRequest& request, const Bound& bound);
   Result<v1::LeaveResponse> leave(const v1::LeaveRequest& request, const Bound& bound);

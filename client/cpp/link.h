@@ -117,6 +117,7 @@ class Link {
 SYZYGY_CALL(coordinator, Join)
 SYZYGY_CALL(coordinator, Renew)
 SYZYGY_CALL(coordinator, Confirm)
+SYZYGY_CALL(coordinator, BeginStep)
 SYZYGY_CALL(coordinator, Progress)
 SYZYGY_CALL(coordinator, Report)
 SYZYGY_CALL(coordinator, Leave)

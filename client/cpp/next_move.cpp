@@ -204,6 +204,10 @@ bool is_newer(const v1::Target* present, const v1::Target& candidate) {
   return present == nullptr || present->epoch() != candidate.epoch() || candidate.revision() > present->revision();
 }
 
+bool stopped_between_steps(const v1::Round& round) {
+  return round.state() == v1::ROUND_STATE_SUPERSEDED && round.recovery();
+}
+
 const v1::Round* find_round(const v1::Target& view, const RoundId& id) {
   for (const auto& round : view.rounds()) {
     if (round.id() == id.value) return &round;

@@ -90,6 +90,9 @@ std::vector<std::string> divergences(const v1::Target& view, const RoundId& roun
 // True if `candidate` has a higher revision or another epoch. A late view must not replace a newer one.
 bool is_newer(const v1::Target* present, const v1::Target& candidate);
 
+// Whether the round ended after its run had begun, with its remaining steps still pending.
+bool stopped_between_steps(const v1::Round& round);
+
 const v1::Round* find_round(const v1::Target& view, const RoundId& round);  // nullptr: not in the view
 
 // The same plan as the daemon's canonical hash sees it.

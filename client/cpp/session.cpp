@@ -464,6 +464,9 @@ std::optional<Happening> Session::Impl::follow(const View& view, const moves::Re
   }
   if (auto prefix = options_.accepts_prefix ? offered_prefix(*view, round) : std::nullopt) {
     change_prefix(std::move(prefix));
+  } else if (const v1::Round* ended = find_round(*view, round); ended != nullptr && stopped_between_steps(*ended)) {
+    // Its run may have outlasted the timeout, and only a join tells what the rest waits for.
+    change_prefix(std::nullopt);
   } else {
     prefix_.reset();
     join_again();
@@ -712,6 +715,9 @@ std::optional<Happening> Session::next(BootTime until) { return impl_->next(unti
 int Session::fd() const { return impl_->fd(); }
 Result<v1::ConfirmResponse> Session::confirm(const Claimed& claimed, BootTime until) {
   return impl_->confirm(claimed, until);
+}
+Result<v1::BeginStepResponse> Session::begin_step(const StepStart& step, BootTime until) {
+  return impl_->begin_step(step, until);
 }
 void Session::progress(v1::StepProgress step) { impl_->progress(std::move(step)); }
 Session::MustStop Session::must_stop() const { return impl_->must_stop(); }

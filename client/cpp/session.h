@@ -9,8 +9,8 @@
 // timeout. The timeout limits waiting only: it is suspended from Elected until the run is reported or declined.
 //
 // The sequence is: next() -> Changed, Diverged, ContactLost, ... -> Elected -> [claim in the target] confirm() ->
-// PROCEED -> [run; progress(), must_stop()] -> report() -> next() -> Finished -> close(). A happening marked *Last*
-// ends the session, and next() keeps returning it.
+// PROCEED -> [run; begin_step(), progress(), must_stop()] -> report() -> next() -> Finished -> close(). A happening
+// marked *Last* ends the session, and next() keeps returning it.
 #pragma once
 
 #include <functional>
@@ -199,6 +199,13 @@ struct Claimed {
   std::string reason;                  // of a declined one
 };
 
+// A step that the applier is about to start.
+struct StepStart {
+  std::size_t index = 0;  // in the round's plan
+  bool backfill = false;
+  std::vector<StepId> after_backfills = {};  // whose result it depends on
+};
+
 struct RunResult {
   v1::ReportRequest::Result result = v1::ReportRequest::RESULT_UNSPECIFIED;
   std::string message;
@@ -228,6 +235,12 @@ class Session {
   // Answers the latest Elected. PROCEED: run the steps from `from_step` on. STOP: run nothing, and continue with
   // next(). Retried until `until`, also across lost connections. After an error, nothing may be run.
   Result<v1::ConfirmResponse> confirm(const Claimed& claimed, BootTime until);
+
+  // Asks the release gate before a step that is not pre-deploy, while holding no lock in the target. Start the step
+  // only after PROCEED, which is also the answer of an older daemon. After STOP the run is over: if the round is
+  // SUPERSEDED, continue with next(), which joins with the remaining steps; otherwise end the run with report() or
+  // leave() first.
+  Result<v1::BeginStepResponse> begin_step(const StepStart& step, BootTime until);
 
   // Reports progress. Never blocks; a newer report replaces one that has not been sent.
   void progress(v1::StepProgress step);

@@ -31,6 +31,7 @@ class Session::Impl {
 
   std::optional<Happening> next(BootTime until);
   Result<v1::ConfirmResponse> confirm(const Claimed& claimed, BootTime until);
+  Result<v1::BeginStepResponse> begin_step(const StepStart& step, BootTime until);
   void progress(v1::StepProgress step);
   MustStop must_stop() const;
   Result<v1::ReportResponse> report(const RunResult& result, BootTime until);

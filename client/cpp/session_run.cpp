@@ -18,6 +18,25 @@ Error not_delivered(const Error& why) {
   return error;
 }
 
+// An older daemon does not know the call, and decides once per round. But the first release refuses it exactly as does
+// a proxy whose daemon is down, so that answer counts only if it is repeated after a daemon has responded.
+Result<v1::BeginStepResponse> ask_to_begin(Client& client, const v1::BeginStepRequest& request, const Bound& bound) {
+  auto answer = client.begin_step(request, bound);
+  if (!answer && answer.error().reason == "NOT_SYZYGY") {
+    v1::GetTargetRequest probe;
+    probe.set_target(request.target());
+    if (auto target = client.get_target(probe, bound); !target) {
+      if (target.error().reason == "NOT_SYZYGY") target.error().code = ErrorCode::kUnavailable;
+      return std::unexpected(std::move(target.error()));
+    }
+    answer = client.begin_step(request, bound);
+  }
+  if (answer || answer.error().code != ErrorCode::kUnimplemented) return answer;
+  v1::BeginStepResponse allowed;
+  allowed.set_verdict(v1::VERDICT_PROCEED);
+  return allowed;
+}
+
 }  // namespace
 
 Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootTime until) {
@@ -58,6 +77,36 @@ Result<v1::ConfirmResponse> Session::Impl::confirm(const Claimed& claimed, BootT
     return failure(ErrorCode::kInternal, "VERDICT_UNKNOWN",
                    "The daemon answered the claim with verdict " + std::to_string(answer->verdict()) +
                        ", which this client does not know. Nothing was applied. Upgrade this client.");
+  }
+  return answer;
+}
+
+Result<v1::BeginStepResponse> Session::Impl::begin_step(const StepStart& step, BootTime until) {
+  v1::BeginStepRequest request;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!confirmed_) {
+      return failure(ErrorCode::kFailedPrecondition, "NOT_ELECTED",
+                     "This process has no active run: there is no step to begin.");
+    }
+    request.set_token(self_.running.value);
+    request.set_round_id(self_.running_round.value);
+  }
+  *request.mutable_request() = next_request();
+  request.set_target(options_.target.value);
+  request.set_step_index(static_cast<std::uint32_t>(step.index));
+  request.set_backfill(step.backfill);
+  for (const StepId& id : step.after_backfills) request.add_after_backfills(id.value);
+
+  auto answer = ask_to_begin(*client_, request, Bound{until, stop_});
+  if (!answer || !answer->has_target()) return answer;
+  merge(answer->target(), nullptr, false);
+  const v1::Round* round = find_round(answer->target(), RoundId(request.round_id()));
+  if (round != nullptr && stopped_between_steps(*round)) {
+    const std::lock_guard lock(mutex_);
+    self_.running = Token{};
+    confirmed_ = false;
+    progress_.reset();
   }
   return answer;
 }

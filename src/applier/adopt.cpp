@@ -5,6 +5,7 @@
 
 #include "applier/guarded_target.h"
 #include "base/kill_point.h"
+#include "history/accepted_change.h"
 #include "history/foreign.h"
 
 namespace syzygy::migration {
@@ -217,8 +218,8 @@ Result<std::string> GuardedTarget::accept(const StepId& step, const std::string&
     }
     std::string was = row->step.content;
     if (auto done = ledger_.write_content(step, content); !done) return std::unexpected(done.error());
-    auto logged = ledger_.write_audit({"accept", row->step.id, "checksum " + was + " became " + content,
-                                       std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
+    auto logged = ledger_.write_audit({"accept", row->step.id, AcceptedChange{was, content}.detail(), std::string(who),
+                                       std::string(reason), Instant{}, (*fence)->claim.token});
     if (!logged) return std::unexpected(logged.error());
     SYZYGY_KILL_POINT("target_accept_before_commit");
     if (auto done = db_->commit(); !done) return std::unexpected(done.error());

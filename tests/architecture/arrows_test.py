@@ -2,7 +2,7 @@
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- verify <- client/cli
-access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
+access <- {api, client/cli};  round <- client/cli.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 arrows_test.py REPOSITORY
 """
@@ -37,6 +37,7 @@ MAY_INCLUDE = {
     "client/cli": {
         "client/cli",
         "client/cpp",
+        "round",
         "access",
         "applier",
         "workload",
@@ -208,7 +209,7 @@ class Arrows(unittest.TestCase):
             ("src/history/ledger.cpp", '#include "applier/target.h"'),
             ("src/workload/workload.cpp", '#include "verify/verify.h"'),
             ("client/cpp/session.cpp", '#include "migration/plan/plan.h"'),
-            ("client/cli/main.cpp", '#include "round/round.h"'),
+            ("client/cli/main.cpp", '#include "engine/engine.h"'),
             ("daemon/main.cpp", '#include "client/cpp/client.h"'),
             ("src/round/step.cpp", "#include <random>"),
             ("src/round/step.cpp", "#include <thread>"),

@@ -173,6 +173,7 @@ class ScriptedDaemon final : public v1::Coordinator::Service {
   Script<v1::ProgressRequest, v1::ProgressResponse> on_progress;
   Script<v1::ReportRequest, v1::ReportResponse> on_report;
   Script<v1::LeaveRequest, v1::LeaveResponse> on_leave;
+  Script<v1::GetTargetRequest, v1::GetTargetResponse> on_get;
   Script<v1::WatchTargetRequest, v1::WatchTargetResponse> on_watch;  // consulted first; OK: go on as ever
   Duration lease{60'000};                                            // to be changed within move()
   Duration renew_after{50};
@@ -296,7 +297,9 @@ class ScriptedDaemon final : public v1::Coordinator::Service {
       *response->mutable_target() = target;
     });
   }
-  grpc::Status GetTarget(grpc::ServerContext*, const v1::GetTargetRequest*, v1::GetTargetResponse* response) override {
+  grpc::Status GetTarget(grpc::ServerContext* context, const v1::GetTargetRequest* request,
+                         v1::GetTargetResponse* response) override {
+    if (const auto script = on_get.get()) return script(*context, *request, *response);
     const std::lock_guard lock(mutex_);
     *response->mutable_target() = target_;
     return grpc::Status::OK;

@@ -151,6 +151,16 @@ TEST_F(SessionTest, TheWholeWay) {
   EXPECT_TRUE(daemon.leaves.empty());
 }
 
+TEST_F(SessionTest, AnOlderDaemonAllowsEveryStepButAProxyWithoutADaemonDoesNot) {
+  Session session(client_of(quick_client({daemon.endpoint()})), options());
+  run(session, true);
+  EXPECT_EQ(session.begin_step({}, in_time()).value().verdict(), v1::VERDICT_PROCEED);
+  daemon.on_get = [](auto&, const auto&, auto&) { return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, ""); };
+  const auto unanswered = session.begin_step({}, in_time());
+  ASSERT_FALSE(unanswered);
+  EXPECT_TRUE(may_heal(unanswered.error()));
+}
+
 TEST_F(SessionTest, AWaiterLearnsTheOutcomeOfAnother) {
   Session session(client_of(quick_client({daemon.endpoint()})), options());
   await<Changed>(session);

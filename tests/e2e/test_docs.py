@@ -176,7 +176,7 @@ class DocsTest(unittest.TestCase):
 
         for index, (language, shown) in enumerate(blocks):
             if language == "text":
-                printed = iter(stable_lines(outputs[index - 1]))
+                printed = iter(stable_lines(outputs[index - 1].replace(env["SYZYGY_DAEMON"], "127.0.0.1:7411")))
                 for line in stable_lines(shown):
                     self.assertTrue(line in printed, f"{line!r} is missing or out of order in:\n{outputs[index - 1]}")
         return here

@@ -69,23 +69,23 @@ class DeployCheck {
     const auto lack = reader.look();
     if (!reader.history()) return cannot_plan(lack.error());
     const auto manifest = manifest_of(directory, lack ? lack->stages : StageHints{});
-    const auto applied = applied_list_of(*reader.history());
+    const auto applied = applied_list_of(reader.history_to_compare());
     if (!manifest || !applied) return cannot_list();
-    const v1::Compatibility answer = compatibility_of(*manifest, *applied, release_);
+    const v1::Compatibility answer = compatibility_with_history(context_, *manifest, *applied, release_);
     // Without a plan, the pending migrations are unknown.
     if (!lack && answer.kind() == v1::Compatibility::KIND_COMPATIBLE) return cannot_plan(lack.error());
-    return print(answer, compatibility_text(answer));
+    return print(answer, compatibility_text(s_, answer));
   }
 
   [[nodiscard]] int ask(v1::CheckReleaseRequest request) const {
     request.set_target(s_.target);
     const auto response = client_->check_release(request, call_bound());
     if (!response) return refused(response.error());
-    return print(response->compatibility(), compatibility_text(response->compatibility()));
+    return print(response->compatibility(), compatibility_text(s_, response->compatibility()));
   }
 
   [[nodiscard]] int refused(const Error& error) const {
-    if (error.reason == "TARGET_UNKNOWN") {
+    if (error.reason == "TARGET_UNKNOWN" || error.reason == "FORMAT_TOO_OLD") {
       return cannot_tell(v1::Compatibility::KIND_UNKNOWN_HISTORY, error_text(s_, error));
     }
     if (error.code != ErrorCode::kUnimplemented) return fail(context_, error);

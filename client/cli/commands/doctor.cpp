@@ -176,6 +176,21 @@ class Doctor {
         "timedatectl   # on this host, the daemon's host and the store's host");
   }
 
+  void check_records(const v1::ListTargetsResponse& answer) {
+    if (answer.frozen_targets() > 0) {
+      bad("records",
+          fmt::format("frozen targets on this daemon: {}. A record is damaged, violates an invariant or was written by "
+                      "a newer syzygyd",
+                      answer.frozen_targets()),
+          "journalctl -u syzygyd | grep frozen   # on the daemon's host");
+    }
+    if (answer.store_format() >= answer.newest_format()) return;
+    skipped("store format",
+            fmt::format("{} instead of {}, so that older daemons can read the store; some features are unavailable",
+                        answer.store_format(), answer.newest_format()),
+            "syzygyd store upgrade --store URL   # once every syzygyd of that store is upgraded");
+  }
+
   [[nodiscard]] std::string readyz(const Endpoint& endpoint) const {
     if (endpoint.port != kGrpcPortDefault)
       return "journalctl -u syzygyd   # on the daemon's host; or request /readyz on its HTTP port";
@@ -212,6 +227,7 @@ class Doctor {
         client_->list_targets(v1::ListTargetsRequest{}, Bound{BootClock::now() + kProbeMax, &context_.stop});
     if (answer) {
       check_clock(*answer);
+      check_records(*answer);
       if (!answer->not_ready().empty()) bad("store", answer->not_ready(), readyz(endpoints->front()));
       return true;
     }

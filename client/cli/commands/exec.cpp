@@ -16,6 +16,7 @@
 #include "client/cli/run/convert.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/step_gate.h"
 
 namespace syzygy::cli {
 namespace {
@@ -111,9 +112,12 @@ class ExecRunner : public Runner {
     if (args_.lock_timeout.count() > 0) add_lock_timeout(environment);
     Child child;
     SYZYGY_KILL_POINT("applier.before_step");
+    if (round.plan().stage() != v1::STAGE_PRE_DEPLOY) {
+      if (auto end = held_at_gate(info)) return *std::move(end);
+    }
     // This process may have been paused since it was elected. Never start the command under a lost token.
     if (const Session::MustStop why = session_->must_stop(); why != Session::MustStop::kNo) {
-      return left_cleanly(token, reason_of(why) + " before the command was started; nothing was run");
+      return not_started(token, why);
     }
     if (const int code = child.start(args_.child, environment); code != 0) {
       return failed("the command " + args_.child.front() + (code == 127 ? " was not found" : " cannot be executed") +
@@ -152,6 +156,19 @@ class ExecRunner : public Runner {
     info.incarnation = session_->incarnation();
     info.who = context_.settings.party + " (" + actor_of(context_.settings) + ")";
     return info;
+  }
+
+  // How the run ends if the release gate does not let the command start.
+  std::optional<RunEnd> held_at_gate(const migration::RunInfo& info) {
+    GateAnswer answer = ask_gate(context_, *session_, info.round, {});
+    if (std::holds_alternative<StepAllowed>(answer)) return std::nullopt;
+    if (std::holds_alternative<StepInterrupted>(answer)) return not_started(info.token, session_->must_stop());
+    if (target_ != nullptr) static_cast<void>(target_->mark_ended(info.token, info.incarnation));
+    return std::get<RunEnd>(std::move(answer));
+  }
+
+  RunLeft not_started(Token token, Session::MustStop why) {
+    return left_cleanly(token, reason_of(why) + " before the command was started; nothing was run");
   }
 
   // `hint` is only printed here: the daemon redacts a message that it does not know.

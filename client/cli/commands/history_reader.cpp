@@ -1,7 +1,10 @@
 #include "client/cli/commands/history_reader.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/step_order.h"
+#include "client/cli/run/accepted.h"
 #include "client/cli/run/migrations.h"
 
 namespace syzygy::cli {
@@ -31,12 +34,28 @@ Result<Lack> HistoryReader::look() {
   if (auto refusal =
           migration::refuses_unadopted(*snapshot, migration::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
-  history_ = migration::applied_steps(*snapshot);
+  history_ = applied_steps_for(directory_, *snapshot, *target_);
   PlanRequest request = request_;
   request.first_deployment = snapshot->first_deployment;
   const auto plan = make_plan(directory_, *history_, request);
   if (!plan) return std::unexpected(plan.error());
   return lack_of(*plan);
+}
+
+std::vector<AppliedStep> HistoryReader::history_to_compare() {
+  std::vector<AppliedStep> history = history_.value_or(std::vector<AppliedStep>{});
+  const auto is_lacked = [&](const AppliedStep& step) {
+    return step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy &&
+           find_migration(directory_, step.id) == nullptr;
+  };
+  if (std::ranges::none_of(history, is_lacked)) return history;
+  for (const migration::BackfillRecord& backfill :
+       target_->backfills().value_or(std::vector<migration::BackfillRecord>{})) {
+    for (AppliedStep& step : history) {
+      if (same_id(step.id, backfill.step.id) && !backfill.key.empty()) step.stage = Stage::kPreDeploy;
+    }
+  }
+  return history;
 }
 
 }  // namespace syzygy::cli

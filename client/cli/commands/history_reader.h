@@ -22,6 +22,9 @@ class HistoryReader {
 
   // The history from the last look(), even if planning then failed. nullopt if it could not be read.
   [[nodiscard]] const std::optional<std::vector<AppliedStep>>& history() const { return history_; }
+  // The same with each backfill as pre-deploy: it only changes rows, so a release can run without it.
+  // REQUIRES: history().
+  std::vector<AppliedStep> history_to_compare();
 
  private:
   const Context& context_;

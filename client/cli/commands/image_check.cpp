@@ -1,5 +1,6 @@
 #include "client/cli/commands/image_check.h"
 
+#include "base/name.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/compatibility.h"
 #include "client/cli/run/manifest.h"
@@ -8,6 +9,7 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kRecordReleaseWithin{2'000};  // recording the release must not delay the pod for longer
+constexpr const char* kCheckDirectly = ". Pass --database to check the database directly";
 
 Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client& client, const v1::Manifest& manifest,
                                                  bool record) {
@@ -24,13 +26,20 @@ Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client&
 int report_image(const Context& context, const WaitArgs& args, const v1::Compatibility& answer) {
   const bool lacks = answer.kind() == v1::Compatibility::KIND_LACKS_APPLIED;
   if (answer.kind() == v1::Compatibility::KIND_CHECKSUM_DIFFERS || (lacks && args.fail_on_incompatible)) {
-    return fail(context, kExitPlan, compatibility_text(answer));
+    return fail(context, kExitPlan, compatibility_text(context.settings, answer));
   }
-  if (lacks) context.reporter.warn(compatibility_text(answer));
+  if (lacks) context.reporter.warn(compatibility_text(context.settings, answer));
+  if (exit_code(answer) == kExitGate) return skip_image_check(context, args, legible(answer.text()) + kCheckDirectly);
   return kExitOk;
 }
 
 }  // namespace
+
+int skip_image_check(const Context& context, const WaitArgs& args, const std::string& why) {
+  if (!args.fail_on_incompatible) return kExitOk;
+  return fail(context, kExitGate,
+              "cannot check that this image is compatible with the schema (--fail-on-incompatible): " + why);
+}
 
 int check_image(const Context& context, const WaitArgs& args, const v1::Manifest& manifest,
                 const std::optional<std::vector<AppliedStep>>& history, std::shared_ptr<Client> client) {
@@ -40,8 +49,9 @@ int check_image(const Context& context, const WaitArgs& args, const v1::Manifest
   if (history) {
     if (client != nullptr && !release.empty()) static_cast<void>(ask_about_image(context, *client, manifest, true));
     const auto applied = applied_list_of(*history);
-    if (!applied) return kExitOk;
-    return report_image(context, args, compatibility_of(manifest, *applied, release));
+    if (!applied)
+      return skip_image_check(context, args, "the history has too many migrations, or an ID that is too long");
+    return report_image(context, args, compatibility_with_history(context, manifest, *applied, release));
   }
   if (client == nullptr) return code;
 
@@ -51,7 +61,11 @@ int check_image(const Context& context, const WaitArgs& args, const v1::Manifest
     answer = ask_about_image(context, *client, manifest, false);
   }
   if (answer) return report_image(context, args, answer->compatibility());
-  if (answer.error().code == ErrorCode::kUnimplemented) return kExitOk;  // an older daemon
+  if (answer.error().code == ErrorCode::kUnimplemented) {
+    const bool format = answer.error().reason == "FORMAT_TOO_OLD";
+    return skip_image_check(context, args,
+                            (format ? answer.error().message : "the daemon is too old") + kCheckDirectly);
+  }
   if (args.fail_on_incompatible) return fail(context, answer.error());
   context.reporter.warn("could not check that this image is compatible with the schema: " + answer.error().message +
                         " (continuing without the check)");

@@ -12,6 +12,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/accepted.h"
 #include "client/cli/run/activity_reporter.h"
 #include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/cancellation.h"
@@ -22,6 +23,7 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/release_verdict.h"
+#include "client/cli/run/step_gate.h"
 #include "client/cli/run/usage_veto.h"
 
 namespace syzygy::cli {
@@ -99,7 +101,8 @@ class NativeRunner : public Runner {
       pending.plan->mutable_steps(i++)->set_name(whole_name(step));
     pending.binding = binding_of(*identity, context_.settings.application);
     pending.snapshot = snapshot_of(current->snapshot, current->snapshot.recent, current->plan.last_known);
-    if (auto applied = applied_list_of(migration::applied_steps(current->snapshot))) {
+    if (auto applied =
+            applied_list_of(applied_steps_for(migrations_.directory(), current->snapshot, migrations_.target()))) {
       *pending.snapshot->mutable_applied() = std::move(*applied);
     }
     if (const Settings& s = context_.settings; s.revert_to.empty() && (s.vote || !s.release.empty())) {
@@ -250,9 +253,15 @@ class NativeRunner : public Runner {
       report(plan.steps[index].id.value, index, progress);
     };
     const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
-    VetoedTarget target(migrations_.target(), veto_);
+    GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
+    VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
     const migration::RunSummary summary = migration::apply_steps(target, request, observer, stop.token());
     const Stopping at{info, plan, summary.index, stop};
+    if (gated.end()) {
+      ended_by_itself(info);
+      for (const Step& step : std::span(plan.steps).first(summary.index)) done_.insert(step.id);
+      return *gated.end();
+    }
     if (target.refusal()) return held(at, *target.refusal());
     return std::visit([&](const auto& ending) { return end_of(ending, at); }, summary.ending);
   }

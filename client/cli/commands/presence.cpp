@@ -104,17 +104,24 @@ int tell_gate(const Context& context, v1::SetGateRequest request, const std::str
 
 int change_gate(const Context& context, const PresenceArgs& args) {
   // One action per request, because an older daemon would silently skip one that it does not know.
-  const std::array<bool, 6> actions{args.open_gate, args.close_gate,  args.pause,
-                                    args.resume,    args.sets_expiry, !args.gate_mode.empty()};
+  const std::array<bool, 7> actions{args.open_gate,
+                                    args.close_gate,
+                                    args.pause,
+                                    args.resume,
+                                    args.sets_expiry,
+                                    !args.gate_mode.empty(),
+                                    !args.confirm_backfill.empty()};
   if (std::ranges::count(actions, true) != 1) {
     return fail(context, kExitUsage,
-                "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION and --mode MODE");
+                "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION, --confirm-backfill "
+                "ID and --mode MODE");
   }
   v1::SetGateRequest request;
   request.set_open(args.open_gate);
   request.set_close(args.close_gate);
   request.set_pause(args.pause);
   request.set_resume(args.resume);
+  request.set_confirm_backfill(args.confirm_backfill);
   if (args.sets_expiry) *request.mutable_expire_after() = duration_to_proto(args.expire_after);
   if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
   if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
@@ -125,8 +132,14 @@ int change_gate(const Context& context, const PresenceArgs& args) {
 int declare_compatible(const Context& context, const PresenceArgs& args) {
   if (args.always && args.end)
     return fail(context, kExitUsage, "--always and --end are mutually exclusive; pass only one");
+  if (args.applied && (args.always || args.end))
+    return fail(context, kExitUsage, "--applied cannot be combined with --always or --end; pass only one");
   if (const auto valid = check_name("release", args.who); !valid) return fail_locally(context, valid.error());
   v1::SetGateRequest request;
+  if (args.applied) {
+    request.set_compatible_with_applied(args.who);
+    return tell_gate(context, std::move(request), "presence compatible --applied");
+  }
   request.set_compatible(args.who);
   request.set_compatible_always(args.always);
   request.set_compatible_end(args.end);
@@ -147,6 +160,7 @@ int run_command(const Context& context, const PresenceArgs& args) {
     }
     request.set_confirm_gone(args.who);
     request.set_confirm_unreported(args.unreported);
+    if (args.unreported) return tell_gate(context, std::move(request), "presence confirm-gone --unreported");
   } else if (s.subcommand == "forget") {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {

@@ -234,9 +234,10 @@ class StepsWait {
   [[nodiscard]] int check(const Lack& lack) const {
     if (directory_ == nullptr) return kExitOk;
     const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), lack.stages);
-    if (!manifest) return kExitOk;
-    if (reader_ == nullptr) return check_image(context_, args_, *manifest, std::nullopt, client_);
-    return check_image(context_, args_, *manifest, reader_->history(), client_);
+    if (!manifest) return skip_image_check(context_, args_, "it has too many migrations, or an ID that is too long");
+    if (reader_ == nullptr || !reader_->history())
+      return check_image(context_, args_, *manifest, std::nullopt, client_);
+    return check_image(context_, args_, *manifest, reader_->history_to_compare(), client_);
   }
 
   int done(const Lack& lack) const {
@@ -335,6 +336,9 @@ int run_command(const Context& context, const WaitArgs& args) {
   if (s.pre_deploy && s.post_deploy) {
     return fail(context, kExitUsage,
                 "--pre-deploy and --post-deploy are mutually exclusive; omit both to wait for all migrations");
+  }
+  if (!args.plan_hash.empty() || !args.steps_file.empty()) {
+    if (const int code = skip_image_check(context, args, "only --dir lists its migrations")) return code;
   }
   const PlanRequest request = plan_request(s);
   if (!args.plan_hash.empty()) {

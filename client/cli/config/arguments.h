@@ -70,6 +70,8 @@ struct PresenceArgs {
   bool always = false;
   bool new_name = false;
   bool unreported = false;
+  bool applied = false;
+  std::string confirm_backfill;
 };
 
 struct SidecarArgs {

@@ -206,6 +206,8 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
       add("compatible", "Declare that a release, such as another service's, does not use what the migrations remove");
   compatible->add_option("who", args.who, "The release, or a prefix of release names followed by *")->required();
   compatible_flags->yes("--always", args.always, "Also for future migrations [only those that are known now]");
+  compatible_flags->yes("--applied", args.applied,
+                        "Only for the migrations that are already applied, as for a rollback");
   compatible_flags->yes("--end", args.end, "Remove the declaration");
   auto [gate, gate_flags] = add("gate", "Override, pause or configure the release gate");
   const Flags::Group actions(*gate_flags, "Action (exactly one)");
@@ -218,6 +220,10 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
       ->duration("--expire-after", args.expire_after,
                  "Count a silent instance as stopped after this long, for example on spot nodes. 0: never")
       ->each([&args](const std::string&) { args.sets_expiry = true; });
+  gate_flags
+      ->text("--confirm-backfill", args.confirm_backfill,
+             "Confirm that this backfill's rows are correct, although an older release has run since it began")
+      ->type_name("ID");
   gate_flags->one_of(
       "--mode", args.gate_mode,
       "enforce: hold post-deploy migrations while old code runs; warn: only report it; off: do not check",

@@ -1,28 +1,58 @@
 #include "client/cli/run/compatibility.h"
 
-#include <map>
-#include <string_view>
+#include <vector>
 
 #include "base/name.h"
-#include "base/step_order.h"
+#include "client/cli/output/suggested_command.h"
+#include "round/compatibility.h"
 
 namespace syzygy::cli {
 namespace {
 
-struct ListedIdOrder {
-  bool operator()(std::string_view a, std::string_view b) const { return compare_ids(a, b) < 0; }
-};
+constexpr Duration kDeclarationsWithin{2'000};
 
-v1::Compatibility compatibility_answer(v1::Compatibility::Kind kind, const std::string& step, const std::string& text) {
-  v1::Compatibility answer;
-  answer.set_kind(kind);
-  answer.set_step(step);
-  answer.set_text(text);
-  return answer;
+static_assert(v1::Compatibility::KIND_COMPATIBLE == 1 + static_cast<int>(round::Compatibility::Kind::kCompatible));
+
+// A step without a hint is not pending, so the release must not be found to need it.
+v1::Manifest with_all_stages(v1::Manifest manifest) {
+  for (v1::ListedStep& step : *manifest.mutable_steps()) {
+    if (step.stage() == v1::STAGE_UNSPECIFIED) step.set_stage(v1::STAGE_POST_DEPLOY);
+  }
+  return manifest;
 }
 
-const char* compatibility_advice(v1::Compatibility::Kind kind) {
-  switch (kind) {
+std::vector<round::ListedStep> listed_steps_of(const google::protobuf::RepeatedPtrField<v1::ListedStep>& steps) {
+  std::vector<round::ListedStep> listed;
+  listed.reserve(static_cast<std::size_t>(steps.size()));
+  for (const v1::ListedStep& step : steps) {
+    const Stage stage = step.stage() == v1::STAGE_PRE_DEPLOY    ? Stage::kPreDeploy
+                        : step.stage() == v1::STAGE_POST_DEPLOY ? Stage::kPostDeploy
+                                                                : Stage::kUnknown;
+    listed.push_back({StepId{step.id()}, step.checksum(), stage});
+  }
+  return listed;
+}
+
+std::string presence_command(const Settings& settings, std::vector<std::string> arguments) {
+  arguments.insert(arguments.end(), {"--reason", "..."});
+  return suggest(suggested::kPresence, command_flags(settings), arguments);
+}
+
+std::string advice_for_lacking(const Settings& settings, const v1::Compatibility& answer) {
+  if (answer.unfinished()) {
+    return ". Deploy a release that contains that migration, or check again after stopping the migrations that have "
+           "not started: " +
+           presence_command(settings, {"gate", "--pause"});
+  }
+  const std::string advice =
+      ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+  if (answer.release().empty()) return advice;
+  return advice + ". If it does not break this release, declare that: " +
+         presence_command(settings, {"compatible", legible(answer.release()), "--applied"});
+}
+
+std::string compatibility_advice(const Settings& settings, const v1::Compatibility& answer) {
+  switch (answer.kind()) {
     case v1::Compatibility::KIND_UNKNOWN_HISTORY:
       return ". To check the database directly, pass --dir and --database instead of --release";
     case v1::Compatibility::KIND_UNKNOWN_RELEASE:
@@ -30,7 +60,7 @@ const char* compatibility_advice(v1::Compatibility::Kind kind) {
     case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
       return ". Restore the file that was applied, and make the change in a new migration";
     case v1::Compatibility::KIND_LACKS_APPLIED:
-      return ". Deploy a release that contains that migration, or revert it first";
+      return advice_for_lacking(settings, answer);
     case v1::Compatibility::KIND_NEEDS_PENDING:
       return ". Apply the release's pre-deploy migrations first";
     default:
@@ -42,39 +72,33 @@ const char* compatibility_advice(v1::Compatibility::Kind kind) {
 
 v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::AppliedSteps& applied,
                                    const std::string& release) {
-  const std::string subject = release.empty() ? "this release" : "release " + release;
-  const std::string incompatible = subject + " is incompatible with the schema: ";
-  std::map<std::string_view, const v1::ListedStep*, ListedIdOrder> shipped;
-  for (const v1::ListedStep& step : manifest.steps()) shipped.emplace(step.id(), &step);
-
-  const v1::ListedStep* lacked = nullptr;
-  for (const v1::ListedStep& step : applied.steps()) {
-    const auto own = shipped.find(step.id());
-    if (own == shipped.end()) {
-      const bool covered = !manifest.floor().empty() && compare_ids(step.id(), manifest.floor()) <= 0;
-      if (lacked == nullptr && !covered && step.stage() != v1::STAGE_PRE_DEPLOY) lacked = &step;
-      continue;
-    }
-    const std::string& checksum = own->second->checksum();
-    if (!checksum.empty() && !step.checksum().empty() && checksum != step.checksum()) {
-      return compatibility_answer(v1::Compatibility::KIND_CHECKSUM_DIFFERS, step.id(),
-                                  incompatible + "a different migration was applied as " + step.id());
-    }
-  }
-  if (lacked != nullptr) {
-    return compatibility_answer(v1::Compatibility::KIND_LACKS_APPLIED, lacked->id(),
-                                incompatible + "it lacks post-deploy migration " + lacked->id() + ", which is applied");
-  }
-  for (const v1::ListedStep& step : manifest.steps()) {
-    if (step.stage() != v1::STAGE_PRE_DEPLOY && step.stage() != v1::STAGE_UNKNOWN) continue;
-    return compatibility_answer(v1::Compatibility::KIND_NEEDS_PENDING, step.id(),
-                                subject + " needs migration " + step.id() + ", which is not applied");
-  }
-  return compatibility_answer(v1::Compatibility::KIND_COMPATIBLE, "", subject + " is compatible with the schema");
+  const round::Manifest shipped{listed_steps_of(with_all_stages(manifest).steps()), StepId{manifest.floor()}};
+  const round::Compatibility found = round::compatibility({}, shipped, listed_steps_of(applied.steps()));
+  v1::Compatibility answer;
+  answer.set_kind(static_cast<v1::Compatibility::Kind>(1 + static_cast<int>(found.kind)));
+  answer.set_step(found.step.value);
+  answer.set_text(round::describe(found, release.empty() ? "this release" : "release " + release));
+  return answer;
 }
 
-std::string compatibility_text(const v1::Compatibility& answer) {
-  return legible(answer.text()) + compatibility_advice(answer.kind());
+v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
+                                             const v1::AppliedSteps& applied, const std::string& release) {
+  v1::Compatibility own = compatibility_of(manifest, applied, release);
+  if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.settings.target.empty()) return own;
+  int code = 0;
+  const auto client = open_client(context, code);
+  if (client == nullptr) return own;
+  v1::CheckReleaseRequest request;
+  request.set_target(context.settings.target);
+  request.set_release(release);
+  *request.mutable_manifest() = with_all_stages(manifest);
+  *request.mutable_applied() = applied;
+  const auto answer = client->check_release(request, Bound{plus(BootClock::now(), kDeclarationsWithin), &context.stop});
+  return answer && answer->used_applied() ? answer->compatibility() : own;
+}
+
+std::string compatibility_text(const Settings& settings, const v1::Compatibility& answer) {
+  return legible(answer.text()) + compatibility_advice(settings, answer);
 }
 
 }  // namespace syzygy::cli

@@ -1,18 +1,24 @@
-// compatibility.h - decides from a database's history whether a release can run on it, without the daemon. Pure.
+// compatibility.h - whether a release can run on the history in --database, by the daemon's rules (round/).
 #pragma once
 
 #include <string>
 
+#include "client/cli/commands/commands.h"
 #include "syzygy/v1/syzygy.pb.h"
 
 namespace syzygy::cli {
 
-// The answer that CheckRelease would give, except that only steps with a stage hint count as pending. `release` names
-// the manifest in the text, and may be empty.
+// The answer of a daemon that knows nothing else, except that only steps with a stage hint count as pending. `release`
+// names the manifest in the text, and may be empty. Pure.
 v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::AppliedSteps& applied,
                                    const std::string& release);
 
+// The same. Before it reports a missing migration, it asks the target's daemon, which holds the operators'
+// declarations, for at most two seconds.
+v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
+                                             const v1::AppliedSteps& applied, const std::string& release);
+
 // The answer's text, followed by what to do about it.
-std::string compatibility_text(const v1::Compatibility& answer);
+std::string compatibility_text(const Settings& settings, const v1::Compatibility& answer);
 
 }  // namespace syzygy::cli

@@ -278,6 +278,17 @@ struct RoundLoop {
                   true};
   }
 
+  void ran(const RunStopped& how, const happening::Elected&) const {
+    reporter.say(how.why + "; the remaining migrations stay pending");
+  }
+  void ran(const RunUnasked& how, const happening::Elected& elected) {
+    ended = of_error(how.why, may_heal(how.why) ? "unreachable" : "refused");
+    ended->round_id = elected.round.id();
+    ended->message =
+        "could not ask the release gate, so the remaining migrations stay pending: " + error_text(settings, how.why) +
+        "\nRerun this command when the daemon responds.";
+  }
+
   // The daemon keeps only a redacted copy of an error, so the applier shows its own.
   [[nodiscard]] std::string outcome_with_own_error(v1::Round round) const {
     const bool failed = reported && (reported->result.result == v1::ReportRequest::RESULT_FAILED ||

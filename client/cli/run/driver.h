@@ -34,7 +34,15 @@ struct RunLost {
   std::string message;
   std::optional<int> exit_code;  // overrides kExitIndeterminate
 };
-using RunEnd = std::variant<RunReported, RunLeft, RunLost>;
+// The release gate has ended the round before a step. The session joins again with the remaining ones.
+struct RunStopped {
+  std::string why;
+};
+// The release gate could not be asked, so the next step was not started.
+struct RunUnasked {
+  Error why;
+};
+using RunEnd = std::variant<RunReported, RunLeft, RunLost, RunStopped, RunUnasked>;
 
 // A process numbers its requests from 1. A request that an operator sends on its behalf uses this higher number, so
 // that it supersedes all of them.

@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/run/accepted.h"
 #include "history/new_table.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
@@ -193,8 +194,8 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
 }
 
 Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, const CommandFlags& flags) {
-  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
-  match_history(directory_, applied);
+  match_history(directory_, migration::applied_steps(snapshot));
+  const std::vector<AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
   PlanRequest request = request_;
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;

@@ -130,7 +130,7 @@ class Lost(Exception):
 
 class Run:
     """The migrations of one invocation, each under the fence. `claim`: of the round; None: there is none, and the fence only sees to it that
-    two processes do not apply the same."""
+    two processes do not apply the same. `begin` asks the release gate for the step with that index, and raises if it may not start."""
 
     def __init__(
         self,
@@ -142,9 +142,14 @@ class Run:
         settings: RoundSettings,
         tell: Callable[[int, str, Progress], None],
         warn: Callable[[str], None],
+        begin: Optional[Callable[[int], None]] = None,
     ) -> None:
         self._target, self._claim, self._who, self._settings = target, claim, who, settings
-        self._tell, self._warn = tell, warn
+        self._tell, self._warn, self._begin = tell, warn, begin
+        # Asking before the first step tells the daemon that it need not hold back instances for steps that have not begun.
+        self._asks_at = {index for index, step in enumerate(plan.steps) if index >= first and step.stage != PRE_DEPLOY}
+        if self._asks_at:
+            self._asks_at.add(first)
         self._steps = {step.id: (index, step) for index, step in enumerate(plan.steps)}
         self._count = len(plan.steps)
         self._footing = Footing()
@@ -203,6 +208,8 @@ class Run:
         before = _without_apps(state)  # applying changes the state, also where it fails
         losses, began = 0, time.monotonic()
         while True:
+            if self._begin is not None and index in self._asks_at:
+                self._begin(index)
             guard = StepGuard(self._target, step, self._claim, self._footing, self._who, locks, self._warn)
             try:
                 if locks is not None:

@@ -27,6 +27,7 @@ LEAVE_SECONDS = 2.0
 REPORT_SECONDS = 600.0  # for a report over an outage of the daemon
 HURRIED_SECONDS = 10.0  # the same once this process was told to stop
 QUIET_SECONDS = 60.0  # CI systems kill silent jobs
+ASK_AGAIN_SECONDS = 1.0  # while the release gate waits for the sidecars
 REJOIN_SECONDS = 10.0  # for the join with a prefix, and for the one with the rest, even after the timeout
 LATE_PREFIXES_MAX = 3  # followed after the timeout without one succeeding; the next offer ends the wait
 VOTES_UNKNOWN = (
@@ -73,6 +74,14 @@ class Applied:
     by_this_process: bool = False
     nothing_pending: bool = False
     voted: bool = False
+
+
+class GateClosed(Exception):
+    """The release gate has ended the round before a step. :meth:`Session.next` joins again with the remaining ones."""
+
+
+class RunRevoked(Exception):
+    """This process is no longer the round's applier, so it has not started the next step."""
 
 
 class Session:
@@ -406,6 +415,41 @@ class Session:
                 return rules.number(answer, "fromStep")
             self.me.running = 0
             return None
+
+    def begin_step(self, index: int) -> None:
+        """Returns once the release gate lets this step start. Call it outside any transaction.
+
+        Raises :class:`GateClosed`, :class:`RunRevoked`, or :class:`~.errors.Unavailable` if no daemon answers."""
+        patience = max(self._daemon.settings.connect_timeout, min(self._deadline - now(), REPORT_SECONDS))
+        said = ""
+        while True:
+            body = {"request": self._request(), "roundId": self.me.running_round, "token": str(self.me.running), "stepIndex": index}
+            try:
+                answer = self._deliver(
+                    "begin-step", body, "could not ask the release gate, so the remaining migrations stay pending", patience
+                )
+            except Refused as refused:
+                if refused.reason == "ROUTE_UNKNOWN":  # an older daemon decides once per round
+                    return
+                raise
+            notice = printable(str(answer.get("notice") or ""))
+            if answer.get("verdict") == "VERDICT_PROCEED":
+                return
+            if answer.get("verdict") != "VERDICT_WAIT":
+                raise self._stopped(answer.get("target") or {}, notice)
+            if notice != said:
+                said = notice
+                self._say(f"waiting to start the next migration: {notice}")
+            time.sleep(ASK_AGAIN_SECONDS)
+
+    def _stopped(self, view: Message, notice: str) -> Exception:
+        with self._lock:
+            self._merge(view)
+            if rules.state_of(rules.find_round(view, self.me.running_round) or {}) != rules.SUPERSEDED:
+                return RunRevoked("this process no longer holds the round, and did not start the next migration")
+            self.me.running, self._progress = 0, None
+        self._prefix_changed = True  # the run may have outlasted the timeout, and only a join tells what the rest waits for
+        return GateClosed(notice or "the release gate has closed")
 
     def progress(self, index: int, count: int, step: str, progress: Progress) -> None:
         """Never blocks: the newest word is told by the other thread."""

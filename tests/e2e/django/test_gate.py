@@ -107,6 +107,21 @@ class GateTest(unittest.TestCase):
         self.deploy(self.image(V3), "v3", EU, "--quorum-timeout", "0", code=86)
         self.assertEqual(self.shop.recorded(), list(V2))
 
+    def test_a_pause_during_a_run_stops_it_before_the_next_migration(self) -> None:
+        self.migrate(0, "--pre-deploy", "--release", "v1")
+        image = self.image(V3)
+        with self.postgres.connect(self.shop.database) as reader:
+            reader.execute("BEGIN; LOCK shop_order")
+            process = image.migrate(EU, "--release", "v3", "--quorum-timeout", "1", quorum=1)
+            target = f"{self.daemon.url}/v1/targets/{self.shop.target}"
+            wait_until(
+                "it applies", lambda: any(one["state"] == "ROUND_STATE_APPLYING" for one in get_json(target)["target"].get("rounds", []))
+            )
+            post_json(f"{target}/gate", {"request": {"incarnation": "operator", "sequence": "1"}, "pause": True, "reason": "a test"})
+            reader.execute("COMMIT")
+        self.assertEqual(process.wait(), 86, image.said())
+        self.assertNotIn("0004_no_note", self.shop.recorded())
+
     def test_a_rollback_replaces_the_vote_although_nothing_is_pending(self) -> None:
         v1, v2 = map(self.image, (V1, V2))
         self.deploy(v1, "v1", EU, "--pre-deploy")

@@ -33,7 +33,7 @@ from syzygy_client.manifest import manifest_of
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
 from syzygy_client.release_check import record_release
-from syzygy_client.session import VOTES_UNKNOWN, Elected, Pending, Session
+from syzygy_client.session import VOTES_UNKNOWN, Elected, GateClosed, Pending, RunRevoked, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.planning import PreDeployOption, pending_stages, pre_deploy_executor, step_stages
@@ -392,6 +392,14 @@ class _Alone(_Migrate):
             )
 
 
+class _Unasked(Exception):
+    """The release gate could not be asked. A migration's own code may raise `why` too, and that is a failure."""
+
+    def __init__(self, why: SyzygyError) -> None:
+        self.why = why
+        super().__init__(str(why))
+
+
 class _Round(_Migrate):
     """With one: joins, waits, is elected or hears the outcome."""
 
@@ -565,7 +573,7 @@ class _Round(_Migrate):
         steps = elected.plan.steps
         run = Run(
             self.database, elected.plan, first, claim, self.who, self.rounds,
-            lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
+            lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn, lambda index: self._begin(session, index),
         )  # fmt: skip
         self.database.limit_idle(session.lease)
         own_session = self.database.session()
@@ -582,7 +590,11 @@ class _Round(_Migrate):
             self.warn("another process has taken over as the applier; this process stops applying, and no action is needed")
             with self.interrupts.hold():
                 session.report("FENCED_OUT", message=str(out), rowToken=str(out.token), sessionEnded=True)
-        except Changed as changed:
+        except GateClosed as closed:
+            self.say(f"{closed}; the remaining migrations stay pending")
+        except _Unasked as unasked:
+            raise unasked.why from None  # no migration has failed, so the lease is left to expire
+        except (Changed, RunRevoked) as changed:
             self.warn(f"{changed}; this process stops applying, and the daemon decides how the round continues")
             with self.interrupts.hold():
                 session.report("CHANGED", message=str(changed), sessionEnded=True)
@@ -597,6 +609,13 @@ class _Round(_Migrate):
         else:
             with self.interrupts.hold():
                 self._succeeded(session, len(steps))
+
+    @staticmethod
+    def _begin(session: Session, index: int) -> None:
+        try:
+            session.begin_step(index)
+        except SyzygyError as error:
+            raise _Unasked(error) from None
 
     def _succeeded(self, session: Session, steps: int) -> None:
         try:

@@ -1,0 +1,66 @@
+#include "client/cli/run/accepted.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/step_order.h"
+#include "history/accepted_change.h"
+
+namespace syzygy::cli {
+namespace {
+
+struct ByIdValue {
+  bool operator()(std::string_view a, std::string_view b) const { return compare_ids(a, b) < 0; }
+};
+
+// The applied steps whose file in the directory has another checksum.
+std::vector<std::pair<AppliedStep*, const Migration*>> edited_steps(std::vector<AppliedStep>& applied,
+                                                                    const std::vector<Migration>& directory) {
+  std::map<std::string_view, const Migration*, ByIdValue> files;
+  for (const Migration& file : directory) files.emplace(file.id.value, &file);
+  std::vector<std::pair<AppliedStep*, const Migration*>> edited;
+  for (AppliedStep& step : applied) {
+    const auto file = files.find(step.id.value);
+    if (file == files.end() || step.content.empty() || same_file(step.content, file->second->up.content)) continue;
+    edited.emplace_back(&step, file->second);
+  }
+  return edited;
+}
+
+// Follows the accepts back from the current checksum. One for a migration that was since reverted and replaced leads
+// nowhere.
+std::set<std::string> earlier_checksums(const AppliedStep& step, std::span<const migration::AuditEntry> audit) {
+  std::set<std::string> equal{step.content};
+  for (std::size_t before = 0; before != equal.size();) {
+    before = equal.size();
+    for (const migration::AuditEntry& entry : audit) {
+      const auto change = same_id(entry.step, step.id) ? migration::accepted_change(entry) : std::nullopt;
+      if (change && equal.contains(change->became)) equal.insert(change->was);
+    }
+  }
+  return equal;
+}
+
+}  // namespace
+
+void use_accepted_checksums(std::vector<AppliedStep>& applied, const std::vector<Migration>& directory,
+                            std::span<const migration::AuditEntry> audit) {
+  for (const auto& [step, file] : edited_steps(applied, directory)) {
+    const std::string& own = file->up.content;
+    const auto is_own = [&](const std::string& checksum) { return !checksum.empty() && same_file(checksum, own); };
+    if (std::ranges::any_of(earlier_checksums(*step, audit), is_own)) step->content = own;
+  }
+}
+
+std::vector<AppliedStep> applied_steps_for(const std::vector<Migration>& directory, const migration::Snapshot& snapshot,
+                                           migration::Target& target) {
+  std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  if (edited_steps(applied, directory).empty()) return applied;
+  if (const auto audit = target.audit()) use_accepted_checksums(applied, directory, *audit);
+  return applied;
+}
+
+}  // namespace syzygy::cli
