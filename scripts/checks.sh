@@ -14,6 +14,7 @@ tidy         | -          | clang-tidy on every file
 analyzer     | -          | the clang static analyzer
 test         | -          | ./dev test with a fresh seed
 no-skips     | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
+upgrade      | -          | the clients and daemons of each released commit beside the new ones, on each shared store
 claims       | newest     | what the lint rules say about locks and rewrites, against the server
 verify       | newest     | syzygy verify with real clients
 long         | -          | long random tests, planted bugs and every kill point
@@ -47,16 +48,40 @@ prepare_programs() {
 
 check_test() { ./dev test; }
 
+# build_released COMMIT: builds syzygy and syzygyd of that commit into build/released/COMMIT, unless they are there.
+build_released() {
+  local programs=$PWD/build/released/$1 preset=quick
+  [ ! -x "$programs/syzygyd" ] || return 0
+  git cat-file -e "$1" 2>/dev/null || die "this clone lacks the released commit $1; run git fetch --unshallow"
+  mkdir -p "$programs/tree"
+  git archive "$1" | tar -x -C "$programs/tree"
+  if ! grep -q '"quick"' "$programs/tree/CMakePresets.json"; then  # the first release
+    preset=dev
+    (cd "$programs/tree" && cmake --preset dev -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=16 -DCMAKE_CXX_FLAGS_DEBUG=-O0 >/dev/null)
+  fi
+  (cd "$programs/tree" && build "$preset" syzygy syzygyd)
+  cp "$programs/tree/build/$preset/client/cli/syzygy" "$programs/tree/build/$preset/daemon/syzygyd" "$programs"
+  rm -rf "$programs/tree"
+}
+
 # Builds the client of the release that tests/e2e/test_applier_production.py names, and exports its path.
 build_released_client() {
-  local commit tree
+  local commit
   commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/test_applier_production.py)
-  tree=$PWD/build/released-$commit
-  git cat-file -e "$commit" 2>/dev/null || die "this clone lacks the released commit $commit; run git fetch --unshallow"
-  mkdir -p "$tree"
-  git archive "$commit" | tar -x -C "$tree"
-  (cd "$tree" && build quick syzygy)
-  export SYZYGY_RELEASED=$tree/build/quick/client/cli/syzygy
+  build_released "$commit"
+  export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
+}
+
+check_upgrade() {
+  local commit directories=()
+  prepare_programs dev
+  for commit in $(grep '^RECORD_FORMATS' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}'); do
+    build_released "$commit"
+    directories+=("build/released/$commit")
+  done
+  in_venv -m tests.e2e.upgrade "${directories[@]}"
+  build_released_client
+  in_venv -m unittest -v tests.e2e.test_applier_production.ReleasedClientTest
 }
 
 # Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.

@@ -24,10 +24,11 @@ def post_json(url: str, body: Mapping[str, Any], headers: Optional[Mapping[str, 
 class Daemon:
     """Starts at construction, at addresses that stay the same over kill() and start(). $SYZYGYD names the binary."""
 
-    def __init__(self, *flags: str, env: Optional[Mapping[str, str]] = None, store: str = "") -> None:
+    def __init__(self, *flags: str, env: Optional[Mapping[str, str]] = None, store: str = "", program: str = "") -> None:
         """`flags` and `store` (what --store says) hold for each start; `env` is added to the environment of this first one only."""
         self._flags = flags
         self._store = store
+        self.program = program or os.environ["SYZYGYD"]  # of the next start
         self._directory = ScratchDirectory("daemon")
         self.http, self.grpc = (f"127.0.0.1:{free_port()}" for _ in range(2))
         self.start(env)
@@ -48,7 +49,7 @@ class Daemon:
         ]
         if os.path.exists(ports):
             os.remove(ports)
-        self.process = Process([os.environ["SYZYGYD"], *arguments], log, env={**os.environ, **(env or {})})
+        self.process = Process([self.program, *arguments], log, env={**os.environ, **(env or {})})
         try:
             wait_until("syzygyd serves, or ends", lambda: os.path.exists(ports) or not self.process.running())
             assert self.process.running(), f"syzygyd ended:\n{self.process.output()}"
