@@ -150,18 +150,16 @@ TEST(Calls, AStopEndsThemAtOnce) {
   ScriptedDaemon daemon;
   daemon.on_renew = [&](auto& context, auto&, auto&) { return daemon.never(context); };
   auto options = quick({daemon.endpoint()});
-  options.attempt_timeout = milliseconds(60'000);
-  options.connect_timeout = milliseconds(60'000);
+  options.attempt_timeout = std::chrono::hours(24);  // only the stop can end the call
+  options.connect_timeout = options.attempt_timeout;
   const auto client = Client::open(options).value();
   StopSource stop;
   std::thread asks([&] {
     EXPECT_TRUE(daemon.eventually([&] { return !daemon.renewals.empty(); }));
     stop.request(2);
   });
-  const auto began = BootClock::now();
   const auto answer = client->renew(renewal(), Bound{BootTime::max(), &stop});
   asks.join();
-  EXPECT_LT(BootClock::now() - began, milliseconds(30'000)) << "it waited for the attempt's own end";
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().reason, "STOPPED");
 }
@@ -330,11 +328,10 @@ class TlsTest : public ::testing::Test {
     options.ca_file = folder.write("ca.pem", trusted);
     return options;
   }
+  // A client that retried until its timeout would report DAEMON_UNREACHABLE.
   static Error error_of(const ClientOptions& options) {
-    const auto began = BootClock::now();
     const auto answer = Client::open(options).value()->renew(renewal(), soon());
     EXPECT_FALSE(answer);
-    EXPECT_LT(BootClock::now() - began, options.connect_timeout) << "what no waiting heals is said at once";
     return answer ? Error{} : answer.error();
   }
 

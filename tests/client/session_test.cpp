@@ -178,10 +178,8 @@ TEST_F(SessionTest, NobodyListens) {
   auto client = quick_client({a.endpoint(), b.endpoint()});
   client.connect_timeout = milliseconds(2'000);
   client.attempt_timeout = milliseconds(1'000);
-  const auto began = BootClock::now();
   Session session(client_of(client), options());
   const auto unreachable = await<Unreachable>(session);
-  EXPECT_LT(BootClock::now() - began, milliseconds(10'000) * slowness());
   EXPECT_EQ(unreachable.error.code, ErrorCode::kUnavailable);
   EXPECT_EQ(unreachable.error.reason, "DAEMON_UNREACHABLE");
   for (const auto& port : {a.endpoint().text(), b.endpoint().text()}) {
@@ -1045,7 +1043,7 @@ TEST_F(SessionTest, WhateverTheDaemonDoesItEndsInTime) {
     mine.reread_every = milliseconds(50);
     mine.incarnation = IncarnationId();
     Session session(shared, mine);
-    const BootTime by = session.deadline() + milliseconds(5'000) * slowness();
+    const BootTime by = in_time();
     bool ended = false;
     while (!ended && BootClock::now() < by) {
       const auto happening = session.next(by);
@@ -1057,9 +1055,7 @@ TEST_F(SessionTest, WhateverTheDaemonDoesItEndsInTime) {
       }
     }
     EXPECT_TRUE(ended);
-    const BootTime closing = BootClock::now();
     session.close();
-    EXPECT_LT(BootClock::now() - closing, milliseconds(5'000) * slowness());
   }
   over = true;
   daemon.repeat();

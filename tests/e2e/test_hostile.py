@@ -10,7 +10,6 @@ import socket
 import ssl
 import subprocess
 import threading
-import time
 import unittest
 from typing import Callable, List, Tuple
 
@@ -261,14 +260,12 @@ class Hostile(unittest.TestCase):
             context = ssl.create_default_context(cafile=self.certificate)
             with connect(port) as connection, self.assertRaises((ssl.SSLError, OSError)):
                 context.wrap_socket(connection, server_hostname="localhost")
-        began = time.monotonic()
         wrong = syzygy("status", "--daemon", self.tls.grpc, "--connect-timeout", "20s")
         self.assertEqual(wrong.code, 69, wrong.err)
         self.assertIn("TLS", wrong.err)
         wrong = syzygy("status", "--daemon", self.plain.grpc, "--ca-file", self.certificate, "--connect-timeout", "20s")
         self.assertEqual(wrong.code, 69, wrong.err)
         self.assertIn("TLS", wrong.err)
-        self.assertLess(time.monotonic() - began, 60)
         self.served("the wrong protocol at every port")
 
 

@@ -122,9 +122,9 @@ class PresenceTest(unittest.TestCase):
         with self.assertLogs("syzygy_client", "WARNING") as logs:
             presence = self.begin(url=unused_url(), connect_timeout=0)
             until(lambda: logs.records)
-            began = time.monotonic()
-            presence.leave()
-        self.assertLess(time.monotonic() - began, 1.0)
+            with mock.patch.object(presence, "_attend") as attend:
+                presence.leave()
+        attend.assert_not_called()
         self.assertEqual(len(logs.records), 1)
 
     def test_where_nobody_can_meet_a_child_is_part_of_its_parent(self) -> None:
