@@ -1,16 +1,23 @@
 """A PostgreSQL server of a test's own: on the loopback, without fsync, gone with the test."""
 
+import contextlib
 import glob
+import hashlib
+import itertools
 import os
 import shutil
 import signal
 import subprocess
+import tempfile
 from typing import List, Optional
 
 import psycopg
 
 from .processes import Process, ScratchDirectory, free_port, listens, wait_until
 from .small_disk import SmallDisk
+
+_TEMPLATES = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..", "build", "initdb"))
+_servers_created = itertools.count()
 
 
 class Postgres:
@@ -60,7 +67,15 @@ class Postgres:
         assert self._process.running(), f"PostgreSQL does not start:\n{self._process.output()}"
 
     def _create_data(self, initdb: List[str]) -> None:
+        """Most modules start one server, which is copied from an earlier run's initdb in a tenth of the time. Further servers run initdb,
+        because copies share their system identifier, by which Syzygy tells databases apart."""
+        template = None if self._disk or next(_servers_created) else _template(initdb[0])
+        if template and os.path.exists(template):
+            subprocess.run(["cp", "-a", template, self.data], check=True)
+            return
         subprocess.run(self._how + initdb, check=True, stdout=subprocess.DEVNULL, cwd="/")
+        if template:
+            _save(self.data, template)
 
     def _serve(self, binaries: str) -> Process:
         settings: List[str] = []
@@ -118,6 +133,20 @@ class Postgres:
     def close(self) -> None:
         self._process.stop(signal.SIGINT)  # PostgreSQL's word for: now, but orderly
         self._directory.close()
+
+
+def _template(initdb: str) -> str:
+    """Where the output of this initdb is kept. An upgrade of PostgreSQL or an edit to this file changes the name."""
+    inputs = (initdb, os.stat(initdb).st_mtime_ns, os.stat(__file__).st_mtime_ns, os.getuid(), os.environ.get("TZ"))
+    return os.path.join(_TEMPLATES, hashlib.sha256(repr(inputs).encode()).hexdigest()[:16])
+
+
+def _save(data: str, template: str) -> None:
+    os.makedirs(_TEMPLATES, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=_TEMPLATES) as staging:
+        subprocess.run(["cp", "-a", data, staging], check=True)
+        with contextlib.suppress(OSError):  # another test has saved it meanwhile
+            os.rename(os.path.join(staging, os.path.basename(data)), template)
 
 
 def _binaries() -> str:
