@@ -23,6 +23,7 @@ bool another_takes_its_name(const Action& dropped, const Subject& subject) {
 std::optional<bool> was_omittable(const Action& dropped, const Subject& subject) {
   const KnownColumn* column = subject.schema.column(dropped.object, dropped.part);
   if (subject.done.find(ActionKind::kDropDefault, dropped.object, dropped.part) != nullptr) return true;
+  if (column == nullptr && (dropped.fills_itself || dropped.not_null)) return dropped.fills_itself;
   if (column != nullptr && subject.schema.is_this_migration(column->nullable_since)) return column->has_default;
   return subject.schema.is_omittable(dropped.object, dropped.part);
 }

@@ -186,8 +186,8 @@ struct Action {
   std::string type;  // a column's type ("varchar(20)", "public.mood"); a domain's base type; a function's signature
                      // ("(int4,text)", or empty if DROP omits it); an index's method and operator classes
   ConstraintKind constraint = ConstraintKind::kNone;  // added; of a column or an index: kUnique, kPrimaryKey ...
-  bool not_null = false;                              // the added column is NOT NULL
-  bool fills_itself = false;      // the added column has a DEFAULT, or is identity, serial or generated
+  bool not_null = false;                              // the added (in SQLite, or dropped) column is NOT NULL
+  bool fills_itself = false;      // the added column has a DEFAULT or generates values; a dropped one is optional
   bool constant_default = false;  // and its value is the same for every row
   bool converts = false;          // ALTER TYPE ... USING
   std::string collation;          // of an added or altered column: COLLATE

@@ -71,6 +71,14 @@ Action change(ActionKind kind, const ObjectName& table, std::string part = {}) {
   return action;
 }
 
+// A CREATE TABLE is not analysed column by column, so only the replay knows whether inserts may omit a dropped column.
+void describe_dropped(Action& drop, const Shape& table) {
+  const auto column = std::ranges::find(table.columns, small(drop.part), [](const Column& c) { return small(c.name); });
+  if (column == table.columns.end()) return;
+  drop.fills_itself = !column->not_null || column->fallback || column->generated;
+  drop.not_null = column->not_null;
+}
+
 Action nothing() {
   Action action;
   action.kind = ActionKind::kAlterOther;
@@ -84,7 +92,8 @@ void compare_columns(const ObjectName& table, const Shape& before, const Shape& 
     return found != in.columns.end() ? &*found : nullptr;
   };
   for (const Column& old : before.columns) {
-    if (named(after, old.name) == nullptr) actions.push_back(change(ActionKind::kDropColumn, table, old.name));
+    if (named(after, old.name) != nullptr) continue;
+    describe_dropped(actions.emplace_back(change(ActionKind::kDropColumn, table, old.name)), before);
   }
   for (const Column& now : after.columns) {
     const Column* old = named(before, now.name);
@@ -414,8 +423,11 @@ std::vector<Analysis> SqliteReplay::effect(std::span<const Statement> statements
   bool sound = true;
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (state_->quit.stop_requested()) return analyses;
-    const Action& action = analyses[i].actions.front();
+    Action& action = analyses[i].actions.front();
     const ActionKind kind = action.kind;
+    if (kind == ActionKind::kDropColumn) {
+      for (const auto& [name, table] : state_->tables({small(action.object.name)})) describe_dropped(action, table);
+    }
     // There are no rows or transactions; only schema statements are run.
     const bool makes_schema = kind == ActionKind::kCreate || kind == ActionKind::kDrop || kind == ActionKind::kRename ||
                               kind == ActionKind::kAddColumn || kind == ActionKind::kDropColumn;
