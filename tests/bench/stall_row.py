@@ -63,7 +63,7 @@ def split_up(bench: Bench, root: Path) -> tuple[list[str], int]:
     root.mkdir()
     (root / "1_type.up.sql").write_text(SPLIT)
     done = subprocess.run(
-        [bench.build / "client/cli/syzygy", "split", root / "1_type.up.sql"],
+        [bench.build / "client/cli/syzygy", "split", root / "1_type.up.sql", "--stage", "post_deploy"],
         env=environment(),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

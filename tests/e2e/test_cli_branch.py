@@ -51,9 +51,7 @@ class SplitSinceTest(Branch):
     def test_one_command_splits_every_file(self):
         before = self.files()
         self.syzygy("split", "m", "--since", "HEAD", "--check", code=1)
-        self.assertIn(
-            "+++ m/0005_teams_post_deploy.sql", self.syzygy("split", "m", "--since", "HEAD", "--diff").stdout.replace("b/m/", "m/")
-        )
+        self.assertIn("+++ m/0005_drop_teams_name.sql", self.syzygy("split", "m", "--since", "HEAD", "--diff").stdout.replace("b/m/", "m/"))
         self.assertEqual(self.files(), before)
         self.syzygy("split", "--dir", "m", "--since", "HEAD")
         self.assertEqual(self.stages(), [["0002", "0003"], ["0004", "0005"]])
@@ -65,7 +63,7 @@ class SplitSinceTest(Branch):
     def test_a_refused_file_does_not_hold_back_the_others(self):
         self.write("m/0002_users.sql", "ALTER TABLE users RENAME email TO mail;\n")
         self.assertIn("m/0002_users.sql:1", self.syzygy("split", "m", "--since", "HEAD", code=65).stderr)
-        self.assertEqual(list(self.files())[-1], "0004_teams_post_deploy.sql")
+        self.assertEqual(list(self.files())[-1], "0004_drop_teams_name.sql")
 
     def test_bad_arguments_write_nothing(self):
         before = self.files()

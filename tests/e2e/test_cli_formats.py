@@ -266,7 +266,7 @@ class Formats(CliTest):
         self.assertEqual(run.code, 0, run.err)
         *kept, added = json.loads(Path(site.dir, "meta/_journal.json").read_text())["entries"]
         self.assertEqual(kept, entries)
-        self.assertEqual((added["idx"], added["when"], added["tag"]), (2, 21, "0002_beds_post_deploy"))
+        self.assertEqual((added["idx"], added["when"], added["tag"]), (2, 21, "0002_drop_tents_size"))
         breakpoints = [Path(site.dir, f"{tag}.sql").read_text().count("--> statement-breakpoint") for tag in ("0001_beds", added["tag"])]
         self.assertEqual(breakpoints, [1, 0])
         self.migrated(site)

@@ -268,7 +268,7 @@ class CheckTest(unittest.TestCase):
             ("ALTER TABLE created_elsewhere DROP COLUMN colour;", []),
             ("-- syzygy:stage pre_deploy\nALTER TABLE badges ADD COLUMN size int NOT NULL;", ["--default", "size=0"]),
             ("ALTER TABLE badges RENAME COLUMN colour TO color;", ["--bridge-renames"]),
-            ("ALTER TABLE badges RENAME TO medals;", ["--bridge-renames"]),
+            ("ALTER TABLE badges RENAME TO medals;", ["--bridge-renames", "--stage", "pre_deploy"]),
         ):
             with self.subTest(change):
                 repository = self.repository(m0001_badges="CREATE TABLE badges (id int, colour text NOT NULL);")

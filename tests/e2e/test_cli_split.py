@@ -140,7 +140,6 @@ ROWS = {
         (OLD_INSERT, OLD_SELECT),
         ("INSERT INTO users (name, email, second) VALUES ('new', 'n', 2)", "SELECT second FROM users"),
         {"SELECT convalidated FROM pg_constraint WHERE conname = 'second_one'": "True"},
-        post=2,
     ),
     "check_on_a_table_in_use": Row(
         "CREATE TABLE other (id int);\nALTER TABLE users ADD CONSTRAINT grown CHECK (age > 0);\n",
@@ -264,7 +263,15 @@ ROWS = {
         (*OLD, "SELECT 1 / count(*) FROM information_schema.role_table_grants WHERE table_name = 'users' AND grantee = 'PUBLIC'"),
         ("INSERT INTO people (name, email) VALUES ('new', 'n')", "SELECT name FROM people"),
         {"SELECT count(*) FROM pg_class WHERE relname = 'users'": "0", "SELECT count(*) FROM people WHERE name IN ('old', 'new')": "4"},
-        ["--bridge-renames"],
+        ["--bridge-renames", "--stage", "pre_deploy"],
+        back="ALTER TABLE people RENAME TO users;\n",
+    ),
+    "rename_table_after_the_deployment": Row(
+        "ALTER TABLE users RENAME TO people;\n",
+        (*OLD, "SELECT id, name, count(*) FROM users GROUP BY id"),
+        ("INSERT INTO people (name, email) VALUES ('new', 'n')", "SELECT name FROM people"),
+        {"SELECT count(*) FROM pg_class WHERE relname = 'users'": "0", "SELECT count(*) FROM people WHERE name IN ('old', 'new')": "4"},
+        ["--bridge-renames", "--stage", "post_deploy"],
         back="ALTER TABLE people RENAME TO users;\n",
     ),
     "change_type": Row(
@@ -278,8 +285,8 @@ ROWS = {
             "SELECT attacl::text FROM pg_attribute WHERE attrelid = 'users'::regclass AND attname = 'age'": "{=w/postgres}",
             "SELECT col_description('users'::regclass, attnum) FROM pg_attribute WHERE attrelid = 'users'::regclass AND attname = 'age'": "in years",
         },
-        pre=2,
-        post=2,
+        pre=4,
+        post=0,
         back="ALTER TABLE users ALTER COLUMN age TYPE int;\n",
     ),
     "change_type_of_a_column_with_a_default": Row(
@@ -291,6 +298,7 @@ ROWS = {
             DEFAULT.format("customer"): "1",
             "SELECT count(*) FROM users WHERE name = 'new' AND customer = 7": "2",
         },
+        ["--stage", "post_deploy"],
         pre=2,
         post=2,
     ),
@@ -303,6 +311,7 @@ ROWS = {
             "SELECT email FROM users WHERE name = 'u10'": "6",
             NOT_NULL.format("email"): "True",
         },
+        ["--stage", "post_deploy"],
         pre=2,
         post=2,
     ),
@@ -490,7 +499,7 @@ class SplitTest(SplitCase):
     def test_indexes_are_built_and_dropped_concurrently(self) -> None:
         site = self.site(m0001_base=BASE, m0002_change='CREATE INDEX "By Name" ON users (name);\nDROP INDEX users_note;\n')
         self.assertEqual(self.split(site).code, 0)
-        made, dropped = self.text(site, "0002_change.sql"), self.text(site, "0003_change_post_deploy.sql")
+        made, dropped = self.text(site, "0002_change.sql"), self.text(site, "0003_drop_users_note.sql")
         for text in made, dropped:
             self.assertIn("-- syzygy:no-transaction\n", text)
         self.assertIn('CREATE INDEX CONCURRENTLY "By Name" ON users', made)
@@ -519,7 +528,8 @@ class SplitTest(SplitCase):
         self.run_all(site, "by hand", [BASE])
         self.applies(site)
         site.write(m0002_change="ALTER TABLE users ALTER COLUMN customer TYPE bigint;\n")
-        self.assertEqual(self.split(site).code, 0)
+        self.assertIn("--database", self.split(site).err)
+        self.assertEqual(self.split(site, "--stage", "post_deploy").code, 0)
         self.applies(site)
         self.assertEqual(self.value(site, DEFAULT.format("customer")), "1")
 
@@ -606,9 +616,9 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             (f'CREATE INDEX "By Group" ON {table} ("Group");', []),
             ('DROP INDEX "My App"."By Group";\nCREATE TABLE "My App"."Other" (id int);', []),
             (alter + 'DROP COLUMN "New 1";', ["--default", '"New 1"=7']),
-            (alter + 'ALTER COLUMN "E%Mail" TYPE varchar(50);', []),
+            (alter + 'ALTER COLUMN "E%Mail" TYPE varchar(50);', ["--stage", "post_deploy"]),
             (alter + 'RENAME COLUMN "E%Mail" TO "Mail\'s";', ["--bridge-renames"]),
-            (alter + 'RENAME TO "Li%t";', ["--bridge-renames"]),
+            (alter + 'RENAME TO "Li%t";', ["--bridge-renames", "--stage", "pre_deploy"]),
         )
         for number, (change, arguments) in enumerate(changes, 1):
             name = f"{10 * number:04}_change.sql"
@@ -635,14 +645,14 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         site = self.site(m0001_base=BASE, m0002_change=change)
         self.assertEqual(self.split(site).code, 0)
         self.assertIn("'new'", self.text(site, "0002_change.sql"))
-        self.assertIn("'without notes'", self.text(site, "0003_change_post_deploy.sql"))
+        self.assertIn("'without notes'", self.text(site, "0003_drop_users_note.sql"))
 
     def test_the_right_to_grant_goes_along(self) -> None:
         site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "DO $$ BEGIN CREATE ROLE \"The Clerk\"; EXCEPTION WHEN duplicate_object THEN NULL; END $$;\n"
                          "GRANT SELECT ON users TO \"The Clerk\" WITH GRANT OPTION;\n")  # fmt: skip
         self.applies(site)
         site.write(m0002_change="ALTER TABLE users RENAME TO people;\n")
-        self.assertEqual(self.split(site, "--bridge-renames").code, 0)
+        self.assertEqual(self.split(site, "--bridge-renames", "--stage", "pre_deploy").code, 0)
         self.applies(site, "--pre-deploy")
         self.assertEqual(self.value(site, "SELECT has_table_privilege('The Clerk', 'users', 'SELECT WITH GRANT OPTION')"), "True")
 
@@ -652,7 +662,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
                          "ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO nosy;\n")  # fmt: skip
         self.applies(site)
         site.write(m0002_change="ALTER TABLE users RENAME TO people;\n")
-        self.assertEqual(self.split(site, "--bridge-renames").code, 0)
+        self.assertEqual(self.split(site, "--bridge-renames", "--stage", "pre_deploy").code, 0)
         self.applies(site, "--pre-deploy")
         self.assertEqual(self.value(site, "SELECT has_table_privilege('nosy', 'users', 'DELETE')"), "False")
         self.assertEqual(self.value(site, "SELECT reloptions::text FROM pg_class WHERE relname = 'users'"), "{security_invoker=true}")
@@ -662,7 +672,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         before = self.texts(site)
         shown = self.split(site, "--diff", "--default", "phone=''")
         self.assertEqual(shown.code, 0, shown.err)
-        self.assertIn("+++ " + os.path.join(site.dir, "0003_change_post_deploy.sql"), shown.out)
+        self.assertIn("+++ " + os.path.join(site.dir, "0003_drop_default_of_users_phone.sql"), shown.out)
         self.assertIn("+ALTER TABLE users ALTER COLUMN phone DROP DEFAULT;", shown.out)
         self.assertIn("-ALTER TABLE users ADD COLUMN phone text NOT NULL;", shown.out)
         checked = self.split(site, "--check", "--default", "phone=''")
@@ -746,9 +756,12 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         create = "\n-- the new one\nCREATE   TABLE other (\n  id int -- its key\n);\n"
         site = self.site(m0001_base=BASE, m0002_change="-- Ticket 12.\n\n" + drop + create + "-- end\n")
         self.assertEqual(self.split(site, "--organize").code, 0)
-        self.assertEqual(halves(site)[1:], ["0002_change.sql", "0003_change_post_deploy.sql"])
-        self.assertEqual(self.text(site, "0002_change.sql"), "-- syzygy:stage pre_deploy\n-- Ticket 12.\n\n" + create)
-        self.assertEqual(self.text(site, "0003_change_post_deploy.sql"), "-- syzygy:stage post_deploy\n" + drop + "-- end\n")
+        self.assertEqual(halves(site)[1:], ["0002_change.sql", "0003_drop_users_note.sql"])
+        header = "-- {}.\n-- Generated by syzygy split.\n-- syzygy:stage {}\n".format
+        self.assertEqual(self.text(site, "0002_change.sql"), header("Create table other", "pre_deploy") + "-- Ticket 12.\n\n" + create)
+        self.assertEqual(
+            self.text(site, "0003_drop_users_note.sql"), header("Drop column note of table users", "post_deploy") + drop + "-- end\n"
+        )
 
     def test_line_ends_of_the_file_are_kept(self) -> None:
         site = self.site(m0001_base=BASE)
@@ -766,7 +779,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         )
         self.assertEqual(self.split(site, "--organize").code, 0)
         self.assertIn("\nCREATE INDEX other ON customers (id);\n", self.text(site, "0002_change.sql"))
-        self.assertIn("\nALTER TABLE users ALTER COLUMN age SET NOT NULL;\n", self.text(site, "0003_change_post_deploy.sql"))
+        self.assertIn("\nALTER TABLE users ALTER COLUMN age SET NOT NULL;\n", self.text(site, "0003_set_not_null_users_age.sql"))
 
     def test_settings_go_where_what_follows_them_goes(self) -> None:
         site = self.site(
@@ -780,7 +793,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         change = "ALTER TABLE users ADD COLUMN phone text NOT NULL;\n"
         site = self.site(m0001_base=BASE, m0002_change=change, m0003_other="CREATE TABLE other (id int);")
         self.assertEqual(self.split(site, "--default", "phone=''").code, 0)
-        self.assertIn("0004_change_post_deploy.sql", halves(site))
+        self.assertIn("0004_drop_default_of_users_phone.sql", halves(site))
         beside = self.site(m0001_base=BASE, m0002_change=change, m0003_other="ALTER TABLE users ADD COLUMN x int;")
         self.assertEqual(self.split(beside, "--default", "phone=''").code, 0)
         tied = self.site(m0001_base=BASE, m0002_change=change, m0003_other="ALTER TABLE users RENAME COLUMN phone TO mobile;")
@@ -858,27 +871,27 @@ class FormatsTest(SplitCase):
     def test_golang_migrate(self) -> None:
         site = self.directory("golang-migrate", {"1_base.up.sql": "-- syzygy:stage pre_deploy\n" + BASE, "1_base.down.sql": "DROP TABLE users, customers;",
                               "2_token.up.sql": self.CHANGE, "2_token.down.sql": self.BACK}, "2_token.up.sql", 7)  # fmt: skip
-        self.assertIn("6_token_post_deploy.down.sql", halves(site))
+        self.assertIn("6_verify_users_token.down.sql", halves(site))
         self.applies(site, "--revert-to", "1")
 
     def test_goose(self) -> None:
         site = self.directory("goose", {"00001_base.sql": "-- +goose Up\n-- syzygy:stage pre_deploy\n" + BASE,
                               "00002_token.sql": f"-- +goose Up\n{self.CHANGE}\n-- +goose Down\n{self.BACK}"}, "00002_token.sql", 7)  # fmt: skip
-        self.assertIn("-- +goose NO TRANSACTION\n-- +goose Up\n", self.text(site, "00003_token_pre_deploy_2.sql"))
-        self.assertIn("-- +goose StatementBegin\nDO ", self.text(site, "00003_token_pre_deploy_2.sql"))
+        self.assertIn("-- +goose NO TRANSACTION\n-- +goose Up\n", self.text(site, "00003_backfill_users_token.sql"))
+        self.assertIn("-- +goose StatementBegin\nDO ", self.text(site, "00003_backfill_users_token.sql"))
         self.applies(site, "--revert-to", "1")
 
     def test_dbmate(self) -> None:
         site = self.directory("dbmate", {"20240101000000_base.sql": "-- migrate:up\n-- syzygy:stage pre_deploy\n" + BASE + "-- migrate:down\n",
                               "20240101000100_token.sql": f"-- migrate:up\n{self.CHANGE}\n-- migrate:down\n{self.BACK}"}, "20240101000100_token.sql", 7)  # fmt: skip
-        self.assertIn("-- migrate:up transaction:false\n", self.text(site, "20240101000101_token_pre_deploy_2.sql"))
+        self.assertIn("-- migrate:up transaction:false\n", self.text(site, "20240101000101_backfill_users_token.sql"))
         self.applies(site, "--revert-to", "20240101000000")
 
     def test_flyway(self) -> None:
         site = self.directory("flyway", {"V1__base.sql": "-- syzygy:stage pre_deploy\n" + BASE, "V2__token.sql": self.CHANGE, "U2__token.sql": self.BACK,
                               "V3__other.sql": "CREATE TABLE other (id int);"}, "V2__token.sql", 8)  # fmt: skip
-        self.assertIn("V2.1__token_pre_deploy_2.sql", halves(site))
-        with open(os.path.join(site.dir, "V2.1__token_pre_deploy_2.sql.conf")) as file:
+        self.assertIn("V2.1__backfill_users_token.sql", halves(site))
+        with open(os.path.join(site.dir, "V2.1__backfill_users_token.sql.conf")) as file:
             self.assertEqual(file.read(), "executeInTransaction=false\n")
 
     def test_a_folder_for_each_migration(self) -> None:
@@ -886,7 +899,7 @@ class FormatsTest(SplitCase):
             with self.subTest(name):
                 site = self.directory(name, {f"20240101000000_base/{up}": "-- syzygy:stage pre_deploy\n" + BASE, f"20240101000100_token/{up}": self.CHANGE,
                                       "20240101000100_token/down.sql": self.BACK}, f"20240101000100_token/{up}", 7)  # fmt: skip
-                self.assertIn("-- syzygy:no-transaction\n", self.text(site, f"20240101000101_token_pre_deploy_2/{up}"))
+                self.assertIn("-- syzygy:no-transaction\n", self.text(site, f"20240101000101_backfill_users_token/{up}"))
                 self.assertFalse(os.path.exists(os.path.join(site.dir, ".syzygy-split")))
                 self.applies(site, "--revert-to", "20240101000000")
 
@@ -906,7 +919,7 @@ class FormatsTest(SplitCase):
             lines.append(f"{name} h1:{hashed}\n")
         files["atlas.sum"] = f"h1:{base64.b64encode(of_all.digest()).decode()}\n" + "".join(lines)
         site = self.directory("atlas", files, "20240101000100_token.sql", 7)
-        self.assertTrue(self.text(site, "20240101000101_token_pre_deploy_2.sql").startswith("-- atlas:txmode none\n\n"))
+        self.assertTrue(self.text(site, "20240101000101_backfill_users_token.sql").startswith("-- atlas:txmode none\n\n"))
 
     def test_a_way_back_in_a_file_of_its_own(self) -> None:
         site = self.site(m0001_base=BASE, m0002_change="CREATE TABLE a (id int);\nALTER TABLE users DROP COLUMN note;\n")
@@ -914,7 +927,7 @@ class FormatsTest(SplitCase):
             file.write("ALTER TABLE users ADD COLUMN note text;\nDROP TABLE a;\n")
         self.assertEqual(self.split(site).code, 0)
         self.assertEqual(self.text(site, "0002_change.down.sql"), "DROP TABLE a;\n")
-        self.assertEqual(self.text(site, "0003_change_post_deploy.down.sql"), "ALTER TABLE users ADD COLUMN note text;\n")
+        self.assertEqual(self.text(site, "0003_drop_users_note.down.sql"), "ALTER TABLE users ADD COLUMN note text;\n")
 
 
 SQLITE_BASE = """CREATE TABLE customers (id INTEGER PRIMARY KEY);

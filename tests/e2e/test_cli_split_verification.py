@@ -3,7 +3,7 @@
 import json
 
 from .support.site import syzygy
-from .support.split import FILL, ITEMS, REFUSED, RENAME, ROWS, STEP_FAILED, WIDEN, SplitFilesTest
+from .support.split import FILL, ITEMS, LATE, REFUSED, RENAME, ROWS, STEP_FAILED, WIDEN, SplitFilesTest
 
 PARTITIONED = """CREATE TABLE items (id int, qty int, code text) PARTITION BY RANGE (id);
 CREATE TABLE items_low PARTITION OF items FOR VALUES FROM (0) TO (100);
@@ -21,7 +21,7 @@ OLD_WRITE = "UPDATE items SET qty = 11, code = 'x' WHERE id = 1"
 
 class VerificationTest(SplitFilesTest):
     def pre_deploy(self, change: str, base: str = ITEMS + ROWS) -> None:
-        self.split(change, "--bridge-renames", base=base)
+        self.split(change, "--bridge-renames", *(LATE if change == WIDEN else ()), base=base)
         self.migrate("--pre-deploy")
 
     def without_triggers(self, write: str) -> None:
@@ -82,7 +82,7 @@ class VerificationTest(SplitFilesTest):
                     self.assert_no_helpers()
 
     def test_abandon_after_a_failed_backfill(self) -> None:
-        self.split("ALTER TABLE items ALTER COLUMN code TYPE int USING code::int;")
+        self.split("ALTER TABLE items ALTER COLUMN code TYPE int USING code::int;", *LATE)
         abandon = self.printed(self.migrate("--pre-deploy", code=STEP_FAILED), "DROP FUNCTION ")
         self.execute(OLD_WRITE)
         _, backfill, *rest = self.files()

@@ -37,11 +37,11 @@ class FillTest(SplitFilesTest):
         self.migrate("--pre-deploy")
         self.execute("UPDATE items SET label = 'updated' WHERE id = 1")
         self.execute("UPDATE items SET label = 'B', code = 'x' WHERE id = 2")  # the value that it already has
-        self.execute("INSERT INTO items (id, code, label) VALUES (3, 'c', 'inserted'), (4, 'd', 'D')")
+        self.execute("INSERT INTO items (id, code, label) VALUES (3, 'c', 'inserted'), (4, 'd', 'D')")  # 'D' equals the expression
         self.execute("INSERT INTO items (id, code) VALUES (5, 'e')")
         self.execute("INSERT INTO items (id, label) VALUES (5, 'upserted') ON CONFLICT (id) DO UPDATE SET label = excluded.label")
         self.execute("UPDATE items SET code = 'later'")
-        self.finish(["updated", "B", "inserted", "D", "upserted"])
+        self.finish(["updated", "B", "inserted", "LATER", "upserted"])
 
     def test_new_code_never_reads_null_after_a_constant_fill(self) -> None:
         self.split(FILL.replace("upper(code)", "'none'"))
@@ -51,11 +51,12 @@ class FillTest(SplitFilesTest):
         self.finish(["none"] * 3)
 
     def test_null_that_new_code_wrote_is_kept(self) -> None:
-        for value, filled in (("upper(code)", "B"), ("'none'", "none")):
+        for value, filled, answer in (("upper(code)", "B", ()), ("'none'", "none", ("--stage", "pre_deploy"))):
             with self.subTest(value):
                 self.reset()
                 self.split(
-                    f"ALTER TABLE items ADD COLUMN label text;\nUPDATE items SET label = {value};\nALTER TABLE items DROP COLUMN qty;\n"
+                    f"ALTER TABLE items ADD COLUMN label text;\nUPDATE items SET label = {value};\nALTER TABLE items DROP COLUMN qty;\n",
+                    *answer,
                 )
                 self.migrate("--pre-deploy")
                 self.execute("UPDATE items SET label = NULL WHERE id = 1")

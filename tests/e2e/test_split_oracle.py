@@ -1,30 +1,108 @@
-"""`syzygy split` gives the same result as the original migration on a fixed set of generated cases. See split_oracle/."""
+"""Both releases work between the stages, on a fixed set of generated cases and on a small project. See split_oracle/."""
 
+import os
 import unittest
+from contextlib import closing
+from pathlib import Path
+from unittest import mock
 
-from .split_oracle.batch import run_cases
+from .split_oracle.batch import Batch
+from .split_oracle.floors import missed_floors
+from .split_oracle.history.trial import run_history
 from .split_oracle.report import summarize
-from .split_oracle.trial import Result, Verdict
+from .split_oracle.results import Result, Verdict
+from .support.processes import ScratchDirectory
 
 SEED = 1
 CASES = 150
 REPLAY = f"To see a case: python -m tests.e2e.split_oracle --seed {SEED} --replay CASE"
 
+PROJECT = {
+    "0001_shop.sql": """
+        CREATE TABLE customers (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), tier text NOT NULL CHECK (tier IN ('free', 'paid')));
+        CREATE TABLE orders (
+          id bigserial PRIMARY KEY, customer_id uuid NOT NULL REFERENCES customers, "end" timestamptz DEFAULT now(),
+          quantity smallint NOT NULL, note text NOT NULL);""",
+    "0002_index.sql": "CREATE INDEX by_customer ON orders (customer_id);",
+    "0003_rename.sql": "ALTER TABLE orders RENAME COLUMN note TO remark;",
+    "0004_total.sql": "ALTER TABLE orders ADD COLUMN total bigint; UPDATE orders SET total = quantity * 100::bigint;",
+    "0005_drop.sql": "ALTER TABLE orders DROP COLUMN remark;",
+}
+# Follows the real `split`, and disables the triggers that it writes.
+WITHOUT_TRIGGERS = """
+"$program" "$@" || exit
+if [ "$1" = split ]; then
+  find "${2%/*.sql}" -name '*.sql' -exec sed -i -E 's/ENABLE ALWAYS TRIGGER/DISABLE TRIGGER/' {} +
+fi
+"""
 
-class SplitOracleTest(unittest.TestCase):
+
+def violated(results):
+    return [result.number for result in results if result.verdict is Verdict.VIOLATED]
+
+
+class GeneratedCasesTest(unittest.TestCase):
     results: list[Result]
 
     @classmethod
-    def setUpClass(cls) -> None:
-        cls.results = run_cases(SEED, CASES)
+    def setUpClass(cls):
+        cls.results = Batch(SEED).run(range(CASES))
         print(summarize(cls.results))
 
-    def test_no_case_differs(self) -> None:
-        self.assertEqual([result.number for result in self.results if result.verdict is Verdict.DIFFERENT], [], REPLAY)
+    def test_no_case_violates_the_contract(self):
+        self.assertEqual(violated(self.results), [], REPLAY)
 
-    def test_everyday_changes_of_ordinary_tables_are_split(self) -> None:
-        """Refusing every migration, stopping every one, or leaving every one unchanged would show no difference either."""
-        everyday = [result for result in self.results if result.everyday and not result.original_fails]
-        self.assertEqual([result.number for result in everyday if result.verdict in (Verdict.REFUSED, Verdict.STOPPED)], [], REPLAY)
-        rewritten = {result.kind for result in everyday if result.rewritten}
-        self.assertLessEqual({"type_widen", "rename_column", "add_volatile"}, rewritten)
+    def test_enough_cases_are_accepted_and_run_without_blocking(self):
+        self.assertEqual(missed_floors(self.results), [], REPLAY)
+
+
+class ScratchTest(unittest.TestCase):
+    def setUp(self):
+        self.scratch = Path(self.enterContext(closing(ScratchDirectory("oracle-test"))).path)
+
+    def use_faulty_program(self, script):
+        wrapper = self.scratch / "syzygy"
+        wrapper.write_text(f'#!/bin/sh\nprogram="{os.environ["SYZYGY"]}"\n{script}')
+        wrapper.chmod(0o755)
+        self.enterContext(mock.patch.dict(os.environ, SYZYGY=str(wrapper)))
+
+
+class FaultySplitTest(ScratchTest):
+    """The oracle can fail."""
+
+    def test_a_split_that_refuses_everything_misses_the_floors(self):
+        self.use_faulty_program('[ "$1" != split ] || exit 65\nexec "$program" "$@"')
+        results = Batch(SEED).run(range(20))
+        self.assertEqual(violated(results), [])
+        self.assertIn("cases complete", " ".join(missed_floors(results)))
+
+    def test_a_split_that_changes_nothing_blocks_writes(self):
+        self.use_faulty_program('[ "$1" != split ] || exit 0\nexec "$program" "$@"')
+        results = Batch(SEED, "set_not_null").run(range(CASES))
+        self.assertIn("without a blocking scan or rewrite", " ".join(missed_floors(results)))
+
+    def test_a_bridge_without_triggers_violates_the_contract(self):
+        self.use_faulty_program(WITHOUT_TRIGGERS)
+        results = Batch(SEED, "add_fill_from_column").run(range(CASES))
+        self.assertIn("new code: wrong values", {result.aspect for result in results})
+
+
+class ProjectTest(ScratchTest):
+    def outcomes(self, last):
+        directory = self.scratch / "migrations"
+        directory.mkdir()
+        for name, text in PROJECT.items():
+            (directory / name).write_text(text)
+        return list(run_history(directory, last, SEED))
+
+    def test_both_releases_run_on_tables_with_rows(self):
+        outcomes = self.outcomes(last=40)
+        self.assertEqual([outcome.name for outcome in outcomes], list(PROJECT)[1:])
+        for outcome in outcomes:
+            self.assertEqual((outcome.verdict, outcome.message), (Verdict.COMPLETED, ""), outcome.name)
+            self.assertEqual(outcome.empty_tables, 0, outcome.name)
+            self.assertGreater(outcome.statements, 10, outcome.name)
+
+    def test_a_bridge_without_triggers_violates_the_contract(self):
+        self.use_faulty_program(WITHOUT_TRIGGERS)
+        self.assertEqual([outcome.verdict for outcome in self.outcomes(last=2)], [Verdict.VIOLATED, Verdict.COMPLETED])

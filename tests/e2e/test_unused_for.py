@@ -128,7 +128,7 @@ class UnusedFor(StatisticsTest):
 
     def test_a_split_type_change_is_not_held_by_its_own_bridge(self) -> None:
         site = self.dropping("ALTER TABLE orders ALTER COLUMN total TYPE bigint;")
-        self.assertEqual(0, syzygy("split", site.path("migrations/0002_drop.sql")).code)
+        self.assertEqual(0, syzygy("split", site.path("migrations/0002_drop.sql"), "--stage", "post_deploy").code)
         with self.calling(site.database, "UPDATE orders SET total = 1 RETURNING *"):
             self.assertEqual(0, site.alone("--unused-for", "1h").code)
 

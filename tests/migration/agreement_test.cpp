@@ -272,7 +272,7 @@ TEST(Agreement, OfEveryoneAboutWhatSplitWrites) {
     const auto split = split_migration(migrations->back(), before, options);
     if (!split || split->parts.empty()) continue;  // refused with its reason, or as it should be
     ++written;
-    const auto files = lay_out(listing, "plain", Dialect::kPostgres, *migrations, migrations->back(), split->parts);
+    const auto files = lay_out(listing, "plain", Dialect::kPostgres, *migrations, migrations->back(), *split);
     ASSERT_TRUE(files) << files.error().message;
     const Listing after = laid_over(listing, *files);
     SCOPED_TRACE(all_of(listing) + "becomes\n" + all_of(after));

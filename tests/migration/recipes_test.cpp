@@ -38,6 +38,12 @@ std::vector<std::string> files_of(const std::string& before, const std::string& 
   return files;
 }
 
+SplitOptions answering(Stage stage) {
+  SplitOptions options;
+  options.unclear = stage;
+  return options;
+}
+
 auto pre_deploy(const std::string& text) { return AllOf(StartsWith("pre_deploy "), HasSubstr(text)); }
 auto post_deploy(const std::string& text) { return AllOf(StartsWith("post_deploy "), HasSubstr(text)); }
 auto refusal(const std::string& text) { return ElementsAre(AllOf(StartsWith("SPLIT_"), HasSubstr(text))); }
@@ -90,7 +96,8 @@ constexpr const char* kVolatileDefault = "ALTER TABLE t ADD u uuid DEFAULT gen_r
 constexpr const char* kDerived = "ALTER TABLE t ADD u int; UPDATE t SET u = v; ALTER TABLE t ALTER u SET NOT NULL";
 
 TEST(Recipes, ATypeChangeIsVerifiedBeforeTheSwap) {
-  EXPECT_THAT(files_of("CREATE TABLE t (v text NOT NULL)", "ALTER TABLE t ALTER v TYPE varchar(8) COLLATE \"C\""),
+  EXPECT_THAT(files_of("CREATE TABLE t (v text NOT NULL)", "ALTER TABLE t ALTER v TYPE varchar(8) COLLATE \"C\"",
+                       answering(Stage::kPostDeploy)),
               ElementsAre(AllOf(pre_deploy("v_syzygy_new varchar(8) COLLATE \"C\""), HasSubstr("ENABLE ALWAYS")),
                           pre_deploy("SET v_syzygy_new = v\n"),
                           AllOf(post_deploy("AND v_syzygy_new IS NOT NULL) NOT VALID"), HasSubstr("rtrim((v)::text)")),
@@ -138,10 +145,27 @@ TEST(Recipes, FireUpdateTriggersOnlyWithPermission) {
   }
 }
 
+TEST(Recipes, ATriggerNeverCallsTheFunctionThatReplacesItsOwn) {
+  const std::string function = "FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';";
+  EXPECT_THAT(files_of("CREATE TABLE a (id int); CREATE " + function +
+                           "CREATE TRIGGER t BEFORE UPDATE ON a FOR EACH ROW EXECUTE FUNCTION f()",
+                       "DROP TRIGGER t ON a; CREATE OR REPLACE " + function),
+              refusal("could call the new definition"));
+}
+
+TEST(Recipes, RenamingAColumnOfAKeyIsAQuestion) {
+  for (const char* table :
+       {"CREATE TABLE t (v int UNIQUE)", "CREATE TABLE t (u int, v int); CREATE UNIQUE INDEX ON t (u, v)"}) {
+    EXPECT_THAT(files_of(table, kRename), refusal("ON CONFLICT")) << table;
+    EXPECT_THAT(files_of(table, kRename, answering(Stage::kPostDeploy)), testing::SizeIs(4)) << table;
+  }
+}
+
 TEST(Recipes, UsingIsCopiedAsWritten) {
   EXPECT_THAT(files_of("CREATE TABLE t (v timestamptz, w int, x int)",
                        "ALTER TABLE t ALTER w TYPE int[] USING ARRAY[w, 1], "
-                       "ALTER v TYPE date USING (v AT TIME ZONE 'UTC')::date, DROP x"),
+                       "ALTER v TYPE date USING (v AT TIME ZONE 'UTC')::date, DROP x",
+                       answering(Stage::kPostDeploy)),
               AllOf(testing::Contains(pre_deploy("SET w_syzygy_new = ARRAY[w, 1]\n")),
                     testing::Contains(pre_deploy("SET v_syzygy_new = (v AT TIME ZONE 'UTC')::date\n"))));
 }
@@ -149,7 +173,8 @@ TEST(Recipes, UsingIsCopiedAsWritten) {
 TEST(Recipes, TheDefaultChangesTogetherWithTheType) {
   const auto files =
       files_of("CREATE TABLE t (v text DEFAULT '1')",
-               "ALTER TABLE t ALTER v SET DEFAULT 2, ALTER v TYPE int USING v::int, ALTER v DROP DEFAULT");
+               "ALTER TABLE t ALTER v SET DEFAULT 2, ALTER v TYPE int USING v::int, ALTER v DROP DEFAULT",
+               answering(Stage::kPostDeploy));
   ASSERT_EQ(files.size(), 4U) << files.front();
   EXPECT_THAT(files.back(), AllOf(StartsWith("post_deploy ALTER TABLE t ALTER COLUMN v DROP DEFAULT;\nDO"),
                                   testing::EndsWith("SET DEFAULT 2;\n")));
@@ -171,10 +196,11 @@ TEST(Recipes, AReplacedConstraintIsDroppedInTheTransactionThatReplacesIt) {
 
 TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
   const std::string table = "CREATE TABLE t (a int)";
-  EXPECT_THAT(
-      files_of(table, "ALTER TABLE t ADD b int;UPDATE t SET b = 1;ALTER TABLE t ALTER b SET DEFAULT 2;DROP TABLE u"),
-      ElementsAre(pre_deploy("SET DEFAULT 1"), pre_deploy("UPDATE t SET b = 1"),
-                  AllOf(post_deploy("SET DEFAULT 2"), Not(HasSubstr("DROP DEFAULT")))));
+  const std::string fill = "ALTER TABLE t ADD b int;UPDATE t SET b = 1;DROP TABLE u;ALTER TABLE t ALTER b ";
+  EXPECT_THAT(files_of(table, fill + "SET NOT NULL"),
+              AllOf(testing::Contains(pre_deploy("SET DEFAULT 1")), testing::Contains(post_deploy("DROP DEFAULT"))));
+  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 1"), Not(testing::Contains(HasSubstr("DROP DEFAULT"))));
+  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"), refusal("may come from either release"));
   const std::string with_default = "ALTER TABLE t ADD b int;ALTER TABLE t ALTER b SET DEFAULT 2;";
   EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 2;DROP TABLE u"),
               ElementsAre(pre_deploy("UPDATE"), post_deploy("DROP TABLE")));
@@ -182,10 +208,10 @@ TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
 }
 
 TEST(Recipes, ACopiedColumnIsDroppedOnlyAfterVerification) {
-  EXPECT_THAT(
-      files_of("CREATE TABLE t (a int)", "ALTER TABLE t ADD b text; UPDATE t SET b = a; ALTER TABLE t DROP a"),
-      ElementsAre(pre_deploy("UPDATE OF b"), pre_deploy("b = a\n"), post_deploy("VALIDATE"),
-                  AllOf(post_deploy("AND convalidated"), testing::EndsWith("$syzygy$;\n ALTER TABLE t DROP a;\n"))));
+  EXPECT_THAT(files_of("CREATE TABLE t (a int)", "ALTER TABLE t ADD b text; UPDATE t SET b = a; ALTER TABLE t DROP a"),
+              ElementsAre(pre_deploy("UPDATE OF b"), pre_deploy("b = a\n"), post_deploy("VALIDATE"),
+                          AllOf(post_deploy("AND convalidated"),
+                                testing::EndsWith("DROP DEFAULT;\n ALTER TABLE t DROP a;\n"))));
 }
 
 TEST(Recipes, AReplacementFollowsItsDelayedDrop) {
@@ -214,7 +240,7 @@ TEST(Recipes, AnUpdateThatCannotBeKeptCurrentNeedsAStage) {
   options.unclear = Stage::kPostDeploy;
   EXPECT_THAT(files_of(table, change, options), ElementsAre(pre_deploy("ADD org"), post_deploy(remaining),
                                                             post_deploy("VALIDATE"), post_deploy("SET NOT NULL")));
-  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD n int DEFAULT 0; UPDATE t SET n = id; DROP TABLE u", options),
+  EXPECT_THAT(files_of(table, "ALTER TABLE t ADD n int DEFAULT 0; UPDATE t SET n = u.id FROM u; DROP TABLE u", options),
               refusal("would overwrite"));
 }
 
@@ -284,10 +310,10 @@ TEST(Recipes, WhatAFillUsesIsDroppedAfterItsLastUse) {
               AllOf(post_deploy("DROP TRIGGER"), HasSubstr("DROP FUNCTION f(int)")));
 }
 
-TEST(Recipes, AFillIsProtectedWheneverTheFileIsSplit) {
+TEST(Recipes, AFillFromExistingDataIsAlwaysProtected) {
   const std::string table = "CREATE TABLE t (a int)";
   const std::string fill = "ALTER TABLE t ADD c int; UPDATE t SET c = a;";
-  EXPECT_THAT(files_of(table, fill), ElementsAre());
+  EXPECT_THAT(files_of(table, fill).back(), post_deploy("DROP TRIGGER"));
   EXPECT_THAT(files_of(table, fill + "CREATE INDEX ON t (c)").back(), post_deploy("DROP TRIGGER"));
   EXPECT_THAT(files_of(table, "CREATE TABLE u AS TABLE t; CREATE INDEX ON t (a)"), refusal("would read table t"));
   EXPECT_THAT(

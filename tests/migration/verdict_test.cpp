@@ -67,6 +67,7 @@ TEST(Verdict, OrdinaryMigrationsShip) {
   for (const char* sql : {
            "CREATE TABLE posts (author int NOT NULL REFERENCES users); CREATE UNIQUE INDEX ON posts (author)",
            "CREATE TABLE posts (a int); ALTER TABLE posts RENAME a TO b; ALTER TABLE posts ADD c int NOT NULL",
+           "ALTER TABLE users DROP CONSTRAINT adult, ADD CONSTRAINT adult CHECK (age > 20)",
            "ALTER TABLE users ADD phone text, ADD vip boolean NOT NULL DEFAULT false",
            "ALTER TABLE users ADD seen timestamptz; UPDATE users SET seen = now() WHERE seen IS NULL",
            "ALTER TABLE users ADD plan text; UPDATE users SET plan = 'free'",
@@ -125,6 +126,12 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users ADD phone text, DROP fax", "stage-ambiguous"},
   };
   for (const auto& [sql, rule] : cases) EXPECT_EQ(said({sql}), "asks " + rule) << sql;
+}
+
+TEST(Verdict, AsksAboutACheckThatIsReplacedLate) {
+  const std::string replace = "ALTER TABLE users DROP CONSTRAINT adult, ADD CONSTRAINT adult CHECK (age < 99)";
+  EXPECT_EQ(said({std::string(kBySplit) + kPost + replace}), "asks late-check-drop");
+  EXPECT_EQ(said({std::string(kByAnswer) + kPost + replace}), "ships");
 }
 
 TEST(Verdict, ReadsTheFilesOfAReleaseTogether) {

@@ -22,6 +22,7 @@
 #include "client/cli/run/process_exit.h"
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/split.h"
+#include "migration/rewrite/split_verdict.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
@@ -202,6 +203,26 @@ std::string stages_of(const SplitResult& split) {
   return fmt::format("{} pre_deploy, {} post_deploy", pre, post);
 }
 
+void add_to_listing(const LaidFile& laid, Listing& listing) {
+  if (!laid.name.ends_with(".sql")) {
+    listing.others[laid.name] = laid.bytes;
+    return;
+  }
+  auto place = std::ranges::lower_bound(listing.files, laid.name, {}, &SourceFile::name);
+  if (place == listing.files.end() || place->name != laid.name) {
+    place = listing.files.insert(place, {laid.name, listing.path / laid.name, {}, {}});
+  }
+  place->text = clean_text(laid.bytes, laid.name).value_or(laid.bytes);
+  place->bytes = place->text == laid.bytes ? "" : laid.bytes;
+}
+
+// A split that is not written yet.
+struct Draft {
+  SplitResult split;
+  std::vector<LaidFile> files;
+  SplitVerdict verdict;
+};
+
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
 class Splits {
  public:
@@ -231,38 +252,55 @@ class Splits {
     if (!schema) return fail(context_, plan_exit_code(schema.error()), schema.error().message);
     if (schema->database) options.catalogue = &*schema->database;
     options.earlier = {migrations->data(), migration};
-    const auto split = split_asking(*migration, schema->directory, options);
-    if (!split) return fail(context_, kExitPlan, split.error().message);
-    for (const std::string& note : split->notes) context_.reporter.say("note: " + note);
-    const std::string& path = migration->up.path;
-    if (split->parts.empty()) {
-      context_.reporter.say(path + ": nothing to split: " + split->why_not);
-      return kExitOk;
+    options.later = {migration + 1, migrations->data() + migrations->size()};
+    auto draft = draft_of(**format, *migrations, *migration, schema->directory, options);
+    if (draft && draft->files.empty() && !draft->verdict.refusals.empty() && draft->verdict.only_asks) {
+      options.record_stage = true;  // --stage, if given, is the answer
+      draft = draft_of(**format, *migrations, *migration, schema->directory, options);
     }
-    auto laid = lay_out(listing_, (*format)->name, options.dialect, *migrations, *migration, split->parts);
-    if (!laid) return fail(context_, kExitPlan, laid.error().message);
-    if (laid->empty()) {
-      context_.reporter.say(path + ": nothing to split: it is already in the form that split writes");
-    } else if (args_.check) {
-      context_.reporter.say(path + ": needs to be split into " + stages_of(*split) +
-                            "; preview the result with syzygy split " + file.string() + " --diff");
+    if (!draft) return fail(context_, plan_exit_code(draft.error()), draft.error().message);
+    if (!draft->verdict.refusals.empty()) {
+      return fail(context_, kExitPlan, fmt::format("{}", fmt::join(draft->verdict.refusals, "\n")));
     }
-    for (LaidFile& one : *laid) keep_file(std::move(one));
+    report(*draft, file, migration->up.path);
+    for (LaidFile& one : draft->files) keep_file(std::move(one));
     return kExitOk;
   }
 
  private:
-  void keep_file(LaidFile laid) {
-    if (laid.name.ends_with(".sql")) {
-      auto place = std::ranges::lower_bound(listing_.files, laid.name, {}, &SourceFile::name);
-      if (place == listing_.files.end() || place->name != laid.name) {
-        place = listing_.files.insert(place, {laid.name, listing_.path / laid.name, {}, {}});
-      }
-      place->text = clean_text(laid.bytes, laid.name).value_or(laid.bytes);
-      place->bytes = place->text == laid.bytes ? "" : laid.bytes;
-    } else {
-      listing_.others[laid.name] = laid.bytes;
+  [[nodiscard]] Result<Draft> draft_of(const Format& format, const std::vector<Migration>& migrations,
+                                       const Migration& migration, const Schema& before, SplitOptions& options) const {
+    auto split = split_asking(migration, before, options);
+    if (!split) return std::unexpected(split.error());
+    std::set<std::string> paths{migration.up.path};
+    if (split->parts.empty()) return Draft{std::move(*split), {}, judge_split(migration, migrations, paths, options)};
+    auto laid = lay_out(listing_, format.name, options.dialect, migrations, migration, *split);
+    if (!laid) return std::unexpected(laid.error());
+    Listing listing = listing_;
+    for (const LaidFile& one : *laid) {
+      add_to_listing(one, listing);
+      paths.insert((listing.path / one.name).string());
     }
+    const auto after = read_listing(listing, source_options(settings_));
+    if (!after) return std::unexpected(after.error());
+    return Draft{std::move(*split), std::move(*laid), judge_split(migration, *after, paths, options)};
+  }
+
+  void report(const Draft& draft, const fs::path& file, const std::string& path) const {
+    for (const std::string& note : draft.split.notes) context_.reporter.say("note: " + note);
+    for (const std::string& note : draft.verdict.notes) context_.reporter.warn(note);
+    if (draft.split.parts.empty()) {
+      context_.reporter.say(path + ": nothing to split: " + draft.split.why_not);
+    } else if (draft.files.empty()) {
+      context_.reporter.say(path + ": nothing to split: it is already in the form that split writes");
+    } else if (args_.check) {
+      context_.reporter.say(path + ": needs to be split into " + stages_of(draft.split) +
+                            "; preview the result with syzygy split " + file.string() + " --diff");
+    }
+  }
+
+  void keep_file(LaidFile laid) {
+    add_to_listing(laid, listing_);
     // A journal or a list of checksums is rewritten for each migration.
     const auto earlier = std::ranges::find(files_, laid.name, &LaidFile::name);
     if (earlier == files_.end()) {

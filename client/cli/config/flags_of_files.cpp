@@ -109,7 +109,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->each("--default", args.bridging_defaults,
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");
   flags->one_of("--stage", args.unclear_stage,
-                "Stage for statements whose stage cannot be inferred: pre_deploy or post_deploy",
+                "Answer the question that split asks about a statement's stage: pre_deploy or post_deploy",
                 {"pre_deploy", "post_deploy"});
   flags->yes("--bridge-renames", args.bridge_renames,
              "Keep both names working until the post-deploy migration drops the old one");

@@ -82,7 +82,8 @@ bool is_on_split_helper(const Action& action) {
 
 class Tracks {
  public:
-  explicit Tracks(const Schema& before) : before_(before) {}
+  // `exact` uses what the schema knows of a key's index, which released plan hashes did not.
+  explicit Tracks(const Schema& before, bool exact = false) : before_(before), exact_(exact) {}
 
   Footprint footprint;
 
@@ -361,7 +362,7 @@ class Tracks {
         return;
       case ActionKind::kAddConstraint:
         need_parts(object, action);
-        need_columns(object, action.using_index.empty() ? action.columns : std::vector<std::string>{});
+        need_columns(object, action.using_index.empty() ? action.columns : columns_of_key_index(action));
         change(kPart, object, action.part.empty() ? servers_name(action) : action.part);
         for (const std::string& column : action.columns) {
           change(kStrict, object, column);
@@ -482,7 +483,14 @@ class Tracks {
     }
   }
 
+  // Empty if they are not known, which stands for all columns.
+  [[nodiscard]] std::vector<std::string> columns_of_key_index(const Action& key) const {
+    const KnownIndex* index = before_.index({ObjectKind::kIndex, key.object.schema, key.using_index});
+    return exact_ && index != nullptr ? index->columns : std::vector<std::string>{};
+  }
+
   const Schema& before_;
+  bool exact_;
   std::unordered_set<std::string> seen_;
   std::optional<std::vector<std::string>> named_;  // columns_named_by() the current statement
 };
@@ -524,7 +532,7 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
 Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
                             const std::vector<Analysis>& analyses, const Schema& before) {
   if (dialect != Dialect::kPostgres) return footprint_of(dialect, statements, analyses, before);
-  Tracks tracks(before);
+  Tracks tracks(before, true);
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     const std::string& text = statements[i].text;
     if (is_split_block(text)) {

@@ -6,38 +6,41 @@
 
 #include "base/escaping.h"
 #include "migration/rewrite/conversion.h"
+#include "migration/rewrite/deparse.h"
 #include "migration/rules/messages.h"
 #include "migration/source/formats.h"
+#include "migration/sql/lexer.h"
 
 namespace syzygy {
 
 std::string Bridge::install() const {
   // The function runs in the application's sessions, whose search_path may not find the types that it names.
-  std::string sql = fmt::format(R"(ALTER TABLE {} ADD COLUMN {} {};
+  std::string sql =
+      fmt::format(R"(ALTER TABLE {} ADD COLUMN {} {};
 CREATE OR REPLACE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $syzygy_function$
 #variable_conflict use_column
-BEGIN
+{}BEGIN
 {}  RETURN NEW;
 END
 $syzygy_function$)",
-                                table, column, type, function, body);
+                  table, column, type, function, declarations.empty() ? "" : "DECLARE\n" + declarations, body);
+  if (!column_default.empty()) {
+    sql += fmt::format(";\nALTER TABLE {} ALTER COLUMN {} SET DEFAULT {}", table, column, column_default);
+  }
   // ALWAYS: sessions with session_replication_role = replica skip ordinary triggers.
-  const auto add_trigger = [&](std::string_view name, std::string_view event, std::string_view argument) {
+  for (const Trigger& trigger : triggers) {
     sql += fmt::format(R"(;
 CREATE TRIGGER {0} BEFORE {1} ON {2} FOR EACH ROW EXECUTE FUNCTION {3}({4});
 ALTER TABLE {2} ENABLE ALWAYS TRIGGER {0})",
-                       name, event, table, function, argument);
-  };
-  if (!first_trigger.empty()) add_trigger(first_trigger, first_event, "'first'");
-  add_trigger(last_trigger, "INSERT OR UPDATE", "");
+                       trigger.name, trigger.event, table, function,
+                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument));
+  }
   return sql;
 }
 
 std::string Bridge::drop_triggers() const {
   std::string sql;
-  for (const std::string& trigger : {first_trigger, last_trigger}) {
-    if (!trigger.empty()) sql += "DROP TRIGGER " + trigger + " ON " + table + ";\n";
-  }
+  for (const Trigger& trigger : triggers) sql += "DROP TRIGGER " + trigger.name + " ON " + table + ";\n";
   return sql + "DROP FUNCTION " + function + "()";
 }
 
@@ -45,15 +48,39 @@ std::string Bridge::remove() const { return drop_triggers() + ";\nALTER TABLE " 
 
 Validation Bridge::verification(std::string_view also) const {
   const std::string update = fmt::format("UPDATE {} SET {} WHERE NOT ({});", table, backfill, condition);
-  return {
-      .table = table,
-      .name = constraint,
-      .check = "(" + condition + (also.empty() ? "" : " AND ") + std::string(also) + ")",
-      .hint = fmt::format(
-          "No data was lost: column {0} and trigger function {1} remain, and the application can still write. "
-          "{2}Correct any values that the migration rejects, run the following, then rerun the migration.\n"
-          "{3}\n{4}",
-          column, function, caveat, repair.empty() ? update : repair, abandon_advice(table, column, function + "()"))};
+  return {.table = table,
+          .name = constraint,
+          .check = "(" + condition + (also.empty() ? "" : " AND ") + std::string(also) + ")",
+          .hint = fmt::format(
+              "No data was lost: column {0} and trigger function {1} remain, and the application can still write. "
+              "{2}Correct any values that the migration rejects, run the following, then rerun the migration.\n"
+              "{3}\n{4}",
+              column, function, caveat, repair.empty() ? update : repair, advice_to_abandon())};
+}
+
+std::string Bridge::advice_to_abandon() const {
+  const std::string advice = abandon_advice(table, column, function + "()");
+  return on_abandon.empty() ? advice : advice + " " + on_abandon;
+}
+
+std::string Bridge::marked_default(std::string_view value, std::string_view of_type) const {
+  return fmt::format("CASE WHEN {} <> '' THEN ({})::{} END", set_signal("'omitted'"), value, of_type);
+}
+
+// A partition that was attached later may lack the marked default.
+std::string Bridge::was_omitted(std::string_view marked_column) const {
+  const std::string name =
+      name_of(Dialect::kPostgres, Lexer(Dialect::kPostgres, marked_column).next_visible().value_or(Lexeme{}));
+  return fmt::format(
+      "({0} IS NOT DISTINCT FROM 'omitted' OR NEW.{1} IS NOT DISTINCT FROM NULL\n"
+      "        AND NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = TG_RELID AND attname = {2}))",
+      read_signal(), marked_column, as_sql_text(name));
+}
+
+std::string Bridge::read_signal() const { return "current_setting('" + signal + "', true)"; }
+
+std::string Bridge::set_signal(std::string_view value) const {
+  return fmt::format("set_config('{}', {}, true)", signal, value);
 }
 
 std::string abandon_advice(std::string_view table, std::string_view column, std::string_view function) {
@@ -87,6 +114,17 @@ std::string type_sql(std::string_view spelled) {
 
 std::string over_new_row(std::string_view expression, std::string_view table) {
   return fmt::format("(SELECT {} FROM (SELECT NEW.*) AS {})", expression, table);
+}
+
+std::string differs_sql(std::string_view left, std::string_view right) {
+  return fmt::format("record_image_ne(ROW({}), ROW({}))", left, right);
+}
+
+std::string reject_write_sql(std::string_view condition, std::string_view message, std::string_view hint,
+                             std::string_view indent) {
+  return fmt::format(
+      "{0}IF {1} THEN\n{0}  RAISE check_violation USING MESSAGE = {2},\n{0}    HINT = {3};\n{0}END IF;\n", indent,
+      condition, as_sql_text(message), as_sql_text(hint));
 }
 
 std::string copy_privileges(std::string_view source, std::string_view object) {

@@ -6,6 +6,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/sql/generated/validation.h"
 
@@ -13,21 +14,29 @@ namespace syzygy {
 
 // All names as SQL spells them.
 struct Bridge {
+  struct Trigger {
+    std::string name;
+    std::string event;
+    std::string argument;
+  };
+
   std::string table;
   std::string column;
   std::string type;
+  std::string column_default;  // set after the column is added, so that it may be volatile
   std::string function;
-  std::string body;  // of the function, without RETURN
-  // PostgreSQL fires triggers in the order of their names. The first one, if any, runs before the table's own triggers
-  // and passes an argument to the function. The last one sees what those triggers leave in the row.
-  std::string first_trigger;
-  std::string first_event;
-  std::string last_trigger;
+  std::string declarations;  // the function's variables, a line each
+  std::string body;          // of the function, without the last RETURN
+  // PostgreSQL fires triggers in the order of their names. The last one has no argument, and sees what the table's own
+  // triggers leave in the row. The others run before those.
+  std::vector<Trigger> triggers;
+  std::string signal;      // a transaction-local setting, by which a default or a trigger informs a later trigger
   std::string backfill;    // the SET clause
   std::string condition;   // holds for each row that the bridge has handled
   std::string repair;      // corrects the rows that fail verification; empty: the backfill does
   std::string caveat;      // what the operator must know before running the repair
   std::string constraint;  // the name of the CHECK that verifies the rows
+  std::string on_abandon;  // statements that the operator must also run to remove the bridge
 
   // Scripts of several statements, without the last semicolon.
   [[nodiscard]] std::string install() const;
@@ -36,6 +45,15 @@ struct Bridge {
 
   // Verifies `condition` and, if given, `also` for every row.
   [[nodiscard]] Validation verification(std::string_view also = {}) const;
+  [[nodiscard]] std::string advice_to_abandon() const;
+
+  // A trigger cannot tell an omitted column from one that was given its default value, unless the default says so.
+  // This one evaluates to `value` and sets the signal, which the first trigger must reset.
+  [[nodiscard]] std::string marked_default(std::string_view value, std::string_view of_type) const;
+  // Expressions for the function's body.
+  [[nodiscard]] std::string was_omitted(std::string_view marked_column) const;
+  [[nodiscard]] std::string read_signal() const;
+  [[nodiscard]] std::string set_signal(std::string_view value) const;
 };
 
 // Tells the operator how to remove a bridge. `function` includes its parentheses.
@@ -50,6 +68,13 @@ std::string type_sql(std::string_view spelled);
 
 // PL/pgSQL that evaluates `expression` over the trigger's row, in which the table is called `table`.
 std::string over_new_row(std::string_view expression, std::string_view table);
+
+// Whether two values of one type differ. It is never NULL, and needs no equality operator.
+std::string differs_sql(std::string_view left, std::string_view right);
+
+// PL/pgSQL that fails the application's statement if `condition` holds.
+std::string reject_write_sql(std::string_view condition, std::string_view message, std::string_view hint,
+                             std::string_view indent);
 
 // PL/pgSQL that repeats privileges on another object. `source` is a FROM clause in which `acl` is the result of
 // aclexplode(); `object` is an expression for what follows the privilege in GRANT. REQUIRES: a variable `given record`.

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sha256.h"
 #include "migration/rewrite/pieces.h"
+#include "migration/rewrite/positional_use.h"
 #include "migration/rules/messages.h"
 
 namespace syzygy {
@@ -16,6 +18,17 @@ Result<std::string> Rewriter::guard_for(const Preconditions& preconditions, cons
     const std::string feature = unsupported_feature(*schema, preconditions);
     if (feature.empty()) continue;
     return refuse("SPLIT_REFUSED", what + ", which split cannot do safely because " + feature + ". " + alternative);
+  }
+  if (const auto change = layout_change(preconditions)) {
+    const auto so_far = statements_.first(static_cast<std::size_t>(analysis_ - migration_.data()));
+    const std::string routine = positional_routine(*change, schema_, options_.earlier, so_far);
+    if (!routine.empty()) {
+      return refuse("SPLIT_REFUSED",
+                    what + ", which split cannot do safely because function " + routine +
+                        " uses the table's columns by position, and the recipe " +
+                        (change->moves ? "moves the column to the end of the table" : "adds a column for a time") +
+                        ". Replace the function with one that names the columns, above this statement");
+    }
   }
   const std::vector<std::string> triggers = update_triggers(schema_, preconditions.table);
   if (!triggers.empty()) {
@@ -37,8 +50,9 @@ std::unexpected<Error> Rewriter::refuse_domain(const std::string& what, const st
                                      "statement unsplit during a maintenance window");
 }
 
-std::string Rewriter::trigger_name(char prefix, const Action& action, const std::string& column) {
-  return sql_name(made_name({prefix + std::string("syzygy"), action.object.name, column, "sync"}));
+std::string Rewriter::trigger_name(char prefix, const Action& action, const std::string& column,
+                                   std::string_view purpose) {
+  return sql_name(made_name({prefix + std::string("syzygy"), action.object.name, column, purpose}));
 }
 
 std::string Rewriter::constraint_name(const Action& action, const std::string& subject, std::string_view purpose) {
@@ -52,32 +66,39 @@ Bridge Rewriter::bridge_for(const Action& action, const std::string& column, con
   bridge.column = sql_name(helper);
   bridge.type = std::move(type);
   bridge.function = name_beside(action, made_name({"syzygy", action.object.name, column, "sync"}));
-  bridge.last_trigger = trigger_name('~', action, column);
+  bridge.triggers = {{trigger_name('~', action, column, "sync"), "INSERT OR UPDATE", ""}};
+  constexpr std::size_t kHashDigits = 12;
+  bridge.signal = "syzygy.bridge_" + sha256_hex(apart_key(action.object, column)).substr(0, kHashDigits);
   bridge.constraint = sql_name(constraint_name(action, column, "verify"));
   return bridge;
 }
 
-Piece Rewriter::backfill_piece(const Action& action, const Backfill& backfill) const {
+Piece Rewriter::backfill_piece(const Action& action, const std::string& column, const Backfill& backfill) const {
   const bool clash = std::ranges::any_of(kBackfillVariables, [&](std::string_view name) {
     return action.part == name || action.new_name == name || schema_.column(action.object, name) != nullptr ||
            initial_.column(action.object, name) != nullptr;
   });
-  return outside(pre(1, backfill_sql(backfill, clash)));
+  Piece made = outside(pre(1, backfill_sql(backfill, clash)));
+  made.purpose = column_purpose("backfill", "backfill {}", action.object, column);
+  return made;
 }
 
 Rewriter::Pieces Rewriter::bridge_pieces(const Action& action, const Preconditions& preconditions,
                                          const std::string& guard, const Bridge& bridge, const Validation& verification,
-                                         std::string finish) const {
-  Piece backfill = backfill_piece(action, {bridge.table, bridge.backfill, "NOT (" + bridge.condition + ")"});
-  backfill.text.insert(0, as_comment("This can be rerun. If it fails, the application can still write.\n" +
-                                     abandon_advice(bridge.table, bridge.column, bridge.function + "()")));
+                                         std::string finish, Stage end) const {
+  const std::string& subject = action.kind == ActionKind::kRename ? action.new_name : preconditions.column;
+  Piece backfill = backfill_piece(action, subject, {bridge.table, bridge.backfill, "NOT (" + bridge.condition + ")"});
+  backfill.text.insert(
+      0, as_comment("This can be rerun. If it fails, the application can still write.\n" + bridge.advice_to_abandon()));
   // The down migration restores the verified bridge after the author's statements have restored the column.
   const std::string restore = bridge.install() + ";\nUPDATE " + bridge.table + " SET " + bridge.backfill + ";\n" +
                               verification.add() + ";\n" + verification.validate();
   Pieces pieces{pre(0, guarded_block(guard, bridge.install()), bridge.remove()), std::move(backfill),
-                outside(post(0, validation_sql(verification), verification.drop())),
-                principal(post(1, std::move(finish), restore))};
-  pieces.back().down_last = true;
+                outside(piece(end, 2, validation_sql(verification), verification.drop())),
+                principal(piece(end, 3, std::move(finish), restore))};
+  pieces.front().purpose = column_purpose("copy", "start copying {}", action.object, preconditions.column);
+  pieces[2].purpose = column_purpose("verify", "verify every value in {}", action.object, subject);
+  pieces.back().down_last = pieces.back().ends_bridge = true;
 
   // To the rest of the migration, a bridge is a new column that depends on the columns it is computed from.
   Action helper;

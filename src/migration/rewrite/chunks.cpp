@@ -5,6 +5,7 @@
 
 #include "migration/source/formats.h"
 #include "migration/sql/lexer.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy {
 namespace {
@@ -57,7 +58,13 @@ std::size_t header_size(Dialect dialect, std::string_view before) {
 
 std::string without_directives(std::string_view text) {
   std::string kept;
+  std::size_t last_line = 0;  // where it begins in `kept`
   for (const Line& line : lines_of(text)) {
+    if (origin_of(Dialect::kPostgres, line.text) != FileOrigin::kAuthor) {
+      if (kept.substr(last_line).starts_with("-- ")) kept.resize(last_line);  // the sentence that split wrote
+      continue;
+    }
+    last_line = kept.size();
     if (!is_directive(line.text)) kept += text.substr(line.offset, std::min(line.after(), text.size()) - line.offset);
   }
   return kept;

@@ -31,7 +31,7 @@ struct Chunks {
 // REQUIRES: `statements` are those of `text`.
 Chunks cut_chunks(Dialect dialect, std::string_view text, const std::vector<Statement>& statements);
 
-// The text without the lines that are directives of ours or of another tool.
+// The text without the lines that are directives of ours or of another tool, and without the header of split.
 std::string without_directives(std::string_view text);
 
 }  // namespace syzygy

@@ -21,6 +21,7 @@ void Rewriter::append_not_null(Pieces& pieces, Stage stage, std::size_t step, co
                                  " is still nullable, and the application can still write. Fill the rows where it is "
                                  "NULL, then rerun the migration."};
   pieces.push_back(outside(piece(stage, step, validation_sql(proof), proof.drop())));
+  pieces.back().purpose = column_purpose("verify", "verify that {} has no NULL", action.object, action.part);
   const std::string drop_proof = "ALTER TABLE " + proof.table + " DROP CONSTRAINT " + proof.name;
   Piece set = piece(stage, step + 1, alter_column(action) + " SET NOT NULL;\n" + drop_proof,
                     proof.add() + ";\n" + proof.validate());
@@ -186,7 +187,8 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
   if (!guard) return std::unexpected(guard.error());
   Pieces pieces{principal(pre(0, guarded_block(*guard, *added))),
                 pre(0, alter_column(action) + " SET DEFAULT " + expression),
-                backfill_piece(action, {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};
+                backfill_piece(action, action.part,
+                               {table, column + " = " + expression, column + " IS NULL", Filled::kByNobody})};
   Action plain = action;  // its constraints are added by later pieces
   plain.parts.clear();
   pieces.front().acts_as = pieces.back().acts_as = analysis_of(plain);
@@ -203,9 +205,13 @@ Rewriter::Treated Rewriter::add_column_filled_row_by_row(const Action& action, c
 
 // What lets new code omit the column. It must tolerate a missing column or table if the DROP does.
 Piece Rewriter::drop_prelude(const Action& action, std::string statement) const {
-  if (!action.if_exists && !table_clause_.if_exists) return pre(0, std::move(statement));
-  return pre(0, "DO $syzygy$\nBEGIN\n  " + statement +
-                    ";\nEXCEPTION WHEN undefined_column OR undefined_table THEN\n  NULL;\nEND\n$syzygy$");
+  if (action.if_exists || table_clause_.if_exists) {
+    statement = "DO $syzygy$\nBEGIN\n  " + statement +
+                ";\nEXCEPTION WHEN undefined_column OR undefined_table THEN\n  NULL;\nEND\n$syzygy$";
+  }
+  Piece prelude = pre(0, std::move(statement));
+  prelude.purpose = column_purpose("relax", "let inserts omit {}", action.object, action.part);
+  return prelude;
 }
 
 Rewriter::Treated Rewriter::drop_column(const Action& action) {
@@ -265,7 +271,11 @@ Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedA
   const bool bridged = added->action.not_null && !added->action.fills_itself;
   const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(classified);
   if (!bridged && !fills_nullable) return std::nullopt;
-  auto drop = as_written(Stage::kPostDeploy, action);
+  // While the default remains, it also reaches the rows in which new code omits the column.
+  const bool may_be_omitted = !bridged && !is_required_later(action.object, action.part) &&
+                              !filled_.contains(apart_key(action.object, action.part));
+  if (may_be_omitted && !options_.unclear) return ask_about_two_defaults(action);
+  auto drop = as_written(may_be_omitted ? *options_.unclear : Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();
   return Pieces{std::move(*drop)};
 }
@@ -280,7 +290,11 @@ Rewriter::Treated Rewriter::set_not_null(const Action& action, const ClassifiedA
                       "NULL and SET NOT NULL; changing the type or default needs neither");
   }
   if (schema_.is_proved_not_null(action.object, action.part)) return std::nullopt;
-  if (swapped_not_null_.contains(apart_key(action.object, action.part))) return std::nullopt;
+  if (proved_not_null_.contains(apart_key(action.object, action.part))) {
+    auto set = as_written(Stage::kPostDeploy, action);
+    if (!set) return not_taken_apart();
+    return Pieces{std::move(*set)};
+  }
   if (table_clause_.only && is_partitioned(action.object)) return std::nullopt;  // it reads no partition
   if (!begins_with("ALTER")) return not_taken_apart();
   Pieces pieces;

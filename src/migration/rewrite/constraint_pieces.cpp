@@ -40,7 +40,10 @@ bool Rewriter::append_check(Pieces& pieces, Stage stage, const Action& action, c
                                       "rerun the migration."};
   const std::string rename = "ALTER TABLE " + table_of(action) + " RENAME CONSTRAINT ";
   pieces.push_back(outside(piece(stage, 0, validation_sql(validation), validation.drop())));
+  const std::string subject = "constraint " + check.name + " of " + describe(action.object);
+  pieces.back().purpose = {"validate_" + check.name, "validate " + subject + " under a temporary name"};
   pieces.push_back(piece(stage, 1, rename + validation.name + " TO " + name, rename + name + " TO " + validation.name));
+  pieces.back().purpose = {"name_" + check.name, "give " + subject + " its name"};
   if (action.kind != ActionKind::kAddConstraint) return true;
   // The author's down migration drops the constraint under its final name.
   Action named = action;

@@ -7,6 +7,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
+#include "migration/rules/stale_fill.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
@@ -73,9 +74,10 @@ std::optional<std::string> only_where_null(const std::string& statement, const s
   return statement + " WHERE " + restriction;
 }
 
-bool names_any(const Action& action, const std::vector<std::string>& columns) {
-  const std::vector<std::string> named = action.kind == ActionKind::kUpdate ? action.columns : std::vector{action.part};
-  return std::ranges::find_first_of(named, columns) != named.end();
+// Whether the rows that exist get the default without a backfill.
+bool has_plain_default(const Action& added) {
+  const bool plain = added.default_kind != DefaultKind::kVolatile && added.default_kind != DefaultKind::kFunction;
+  return added.fills_itself && plain && !added.generated && !added.identity && !added.serial;
 }
 
 // A default that uses the sequence or function would prevent its drop.
@@ -90,7 +92,9 @@ bool drops_sequence_or_function(std::span<const Analysis> migration) {
 }  // namespace
 
 Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& classified) {
-  if (!staged_ || action.columns.empty()) return std::nullopt;
+  // Even in a file that needs nothing else, old code goes on writing the inputs of a new column.
+  const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, schema_);
+  if ((!staged_ && !needs_upkeep) || action.columns.empty()) return std::nullopt;
   // A cleanup or the project's setting has given it a stage, and it fills no new column.
   if (classified.changes_rows && classified.classification.verdict != Verdict::kAmbiguous) return std::nullopt;
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
@@ -103,25 +107,21 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
   }
   const std::optional<std::string> repeatable = only_where_null(statement_, action.columns);
   const bool restricted = repeatable == statement_;
-  const auto before_and_after = [&] {
-    Pieces pieces{principal(pre(0, {})), post(0, repeatable.value_or(""))};
-    pieces.front().scans = pieces.back().scans = pieces.back().repeats = true;
-    return pieces;
-  };
   if (!is_pre(classified)) {
     // Of an existing column, only the NULLs that SET NOT NULL would fail on are known to need filling again.
-    const bool required = any_later(action.object, [&](const Action& later) {
-      return later.kind == ActionKind::kSetNotNull && names_any(later, action.columns);
-    });
+    const bool required = std::ranges::any_of(
+        action.columns, [&](const std::string& column) { return is_required_later(action.object, column); });
     if (options_.unclear != Stage::kPreDeploy || !required || !restricted) return std::nullopt;
-    return before_and_after();
+    return before_and_after(statement_);
   }
 
   // In a column that starts as NULL, NULL marks the rows that new code has not written.
   bool null_marks_rows = repeatable.has_value();
+  bool filled_before = false;
   for (const std::string& column : action.columns) {
     const Added* added = added_column(action.object, column);
-    const bool first = filled_.insert(apart_key(action.object, column)).second;
+    const bool first = filled_.insert_or_assign(apart_key(action.object, column), Stage::kPostDeploy).second;
+    filled_before = filled_before || !first;
     null_marks_rows = null_marks_rows && added != nullptr && !added->action.not_null && !added->action.fills_itself &&
                       added->expression.empty() && (first || restricted);
   }
@@ -132,45 +132,96 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
   const auto value = added != nullptr && !filled_again ? value_for_all_rows(statement_) : std::nullopt;
   // The column's default gives old code's rows the same value.
   if (value && match_sql(*value + ";" + added->expression, "{value};{value}")) return std::nullopt;
-  if (value && null_marks_rows) {
+  if (value) {
     const Conversion conversion = analyze_conversion(schema_, action.object, *value, added->action.type);
     const bool constant = conversion.columns.empty() && !conversion.has_subquery;
-    if (constant && (!value->contains('(') || !drops_sequence_or_function(migration_))) {
-      const std::string bridging = alter_column(added->action) + " SET DEFAULT " + *value;
-      Pieces pieces{pre(0, bridging), principal(pre(1, {})),
-                    post(0, alter_column(added->action) + " DROP DEFAULT", bridging)};
-      pieces[1].scans = true;
-      return pieces;
-    }
-    if (can_derive(action, conversion)) {
+    if (auto pieces = constant && null_marks_rows ? fill_with_constant(action, *value) : std::nullopt) return pieces;
+    const bool replaces_default = !filled_before && !restricted && has_plain_default(added->action) &&
+                                  !added->expression.empty() && !schema_.is_constrained_domain(added->action.type);
+    if (!constant && (null_marks_rows || replaces_default) && can_derive(action, conversion)) {
       Treated derived = derive_column(action, *value, conversion);
       if (derived || options_.unclear != Stage::kPostDeploy) return derived;
     }
   }
+  return fill_as_staged(action, null_marks_rows ? repeatable : std::nullopt, !needs_upkeep);
+}
 
+std::vector<Piece> Rewriter::before_and_after(const std::string& repeatable) {
+  Pieces pieces{principal(pre(0, {})), post(0, repeatable)};
+  pieces.front().scans = pieces.back().scans = pieces.back().repeats = true;
+  return pieces;
+}
+
+// A default gives the value to the rows that old code inserts. It also reaches those of new code, so it is right only
+// if new code gets the same default anyway, or cannot omit the column. Nullopt otherwise.
+std::optional<std::vector<Piece>> Rewriter::fill_with_constant(const Action& action, const std::string& value) {
+  const std::string& name = action.columns.front();
+  const std::optional<std::string> final_default = later_default(action.object, name);
+  const bool is_final = final_default && match_sql(value + ";" + *final_default, "{value};{value}");
+  if (final_default ? !is_final : !is_required_later(action.object, name)) return std::nullopt;
+  if (value.contains('(') && drops_sequence_or_function(migration_)) return std::nullopt;
+
+  const std::string alter = alter_column(added_column(action.object, name)->action);
+  const std::string bridging = alter + " SET DEFAULT " + value;
+  Piece update = pre(1, {});
+  update.scans = true;
+  if (unsupported_feature(schema_, {.table = action.object, .table_sql = {}, .column = name}).empty()) {
+    const std::string column = sql_name(name);
+    update = backfill_piece(action, name,
+                            {table_of(action), column + " = " + value, column + " IS NULL", Filled::kByNobody});
+    update.acts_as = analysis_of(action);
+  }
+  Pieces pieces{pre(0, bridging), principal(std::move(update))};
+  if (is_final) {
+    filled_[apart_key(action.object, name)] = Stage::kPreDeploy;
+  } else {
+    pieces.push_back(post(0, alter + " DROP DEFAULT", bridging));
+  }
+  return pieces;
+}
+
+// Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
+// those can be told from the ones that new code has written.
+Rewriter::Treated Rewriter::fill_as_staged(const Action& action, const std::optional<std::string>& repeatable,
+                                           bool constant) {
+  const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
+  // A NULL that new code inserts must stay, unless the column cannot hold one in the end.
+  const bool required = std::ranges::all_of(
+      action.columns, [&](const std::string& column) { return is_required_later(action.object, column); });
+  const bool has_own_default = later_default(action.object, action.columns.front()).has_value();
+  const bool repeats = repeatable && (!constant || (required && !has_own_default));
+  if (!options_.unclear && constant) {
+    return refuse("SPLIT_STAGE_NEEDED",
+                  fills + ", and a row that is inserted without it during the deployment may come from either " +
+                      "release. Pass --stage pre_deploy to fill the rows that exist before the deployment" +
+                      (repeatable ? ", or --stage post_deploy to fill every row that is NULL afterwards" : ""));
+  }
   if (!options_.unclear) {
     return refuse("SPLIT_STAGE_NEEDED",
                   fills +
                       " with an UPDATE that split cannot keep current while old code writes. Pass --stage pre_deploy "
                       "to run it before the deployment" +
-                      (null_marks_rows ? " and again afterwards for rows that are still NULL" : " only") +
-                      " (later changes to its inputs are not copied), or --stage post_deploy to run it only "
-                      "afterwards (until then new code finds the column unfilled)");
+                      (repeats ? " and again afterwards for rows that are still NULL" : " only") +
+                      " (later changes to its inputs are not copied)" +
+                      (repeatable ? ", or --stage post_deploy to run it only afterwards (until then new code finds "
+                                    "the column unfilled)"
+                                  : ", or assign one expression over the row's own columns to all rows"));
   }
-  if (options_.unclear == Stage::kPreDeploy) {
+  const bool before = options_.unclear == Stage::kPreDeploy;
+  if (before && !constant) {
     notes_.push_back(place_ + ": " + fills +
                      " before the deployment, as requested by --stage; if old code then changes the UPDATE's inputs, "
                      "the column keeps its earlier value");
-    if (null_marks_rows) return before_and_after();
   }
-  if (options_.unclear == Stage::kPostDeploy && !null_marks_rows) {
+  if (before && repeats) return before_and_after(*repeatable);
+  if (!before && !repeatable) {
     return refuse("SPLIT_REFUSED",
                   fills +
                       " and would overwrite what new code writes there if it ran after the deployment. Add the column "
                       "without a default and fill it with one UPDATE, or pass --stage pre_deploy");
   }
-  const bool as_written = options_.unclear == Stage::kPreDeploy || restricted;
-  Pieces pieces{principal(piece(*options_.unclear, 0, as_written ? "" : repeatable.value_or("")))};
+  for (const std::string& column : action.columns) filled_[apart_key(action.object, column)] = *options_.unclear;
+  Pieces pieces{principal(piece(*options_.unclear, 0, before || repeatable == statement_ ? "" : *repeatable))};
   pieces.back().scans = true;
   pieces.back().needs_marker = true;
   return pieces;
@@ -180,91 +231,28 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
 Rewriter::Treated Rewriter::set_default(const Action& action) {
   if (!staged_ || !begins_with("ALTER")) return std::nullopt;
   const Added* added = added_column(action.object, action.part);
-  std::optional<Stage> stage = Stage::kPostDeploy;  // of a filled column: until then, rows get the UPDATE's value
-  if (!filled_.contains(apart_key(action.object, action.part))) {
+  const auto filled = filled_.find(apart_key(action.object, action.part));
+  std::optional<Stage> stage;
+  if (filled != filled_.end()) {
+    stage = filled->second;
+  } else {
     if (added == nullptr || !added->action.fills_itself) {
       notes_.push_back(place_ + ": the new default of " + described(action) + " also applies to what old code inserts");
       return std::nullopt;
     }
     stage = options_.unclear;
   }
-  if (!stage) {
-    return refuse("SPLIT_STAGE_NEEDED",
-                  "gives " + described(action) +
-                      " one default for existing rows and another for new ones. Pass --stage pre_deploy if rows "
-                      "inserted during the deployment count as new, or --stage post_deploy if they count as existing");
-  }
+  if (!stage) return ask_about_two_defaults(action);
   auto set = as_written(*stage, action);
   if (!set) return not_taken_apart();
   return Pieces{std::move(*set)};
 }
 
-// A trigger computes the same values as the UPDATE only if the rest of the migration leaves its inputs alone.
-bool Rewriter::can_derive(const Action& action, const Conversion& conversion) const {
-  const bool input_changes = any_later(action.object, [&](const Action& later) {
-    const bool changes = later.kind == ActionKind::kUpdate || later.kind == ActionKind::kRename ||
-                         later.kind == ActionKind::kAlterColumnType;
-    // Dropping an input is fine: that waits until the trigger is gone.
-    return (changes && names_any(later, conversion.columns)) ||
-           ((changes || later.kind == ActionKind::kDropColumn) && names_any(later, action.columns));
-  });
-  const bool input_is_new = std::ranges::any_of(
-      conversion.columns, [&](const std::string& column) { return added_column(action.object, column) != nullptr; });
-  return conversion.problem.empty() && !input_changes && !input_is_new;
-}
-
-// The column follows its expression until new code writes it. A helper column records that for each row: NULL means
-// not computed yet, false computed, true written by the application.
-Rewriter::Treated Rewriter::derive_column(const Action& action, const std::string& value,
-                                          const Conversion& conversion) {
-  const std::string& name = action.columns.front();
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
-                                    .table = action.object,
-                                    .table_sql = table_of(action),
-                                    .column = name,
-                                    .conversion = conversion};
-  auto guard = guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
-                         "Pass --stage post_deploy to fill the column only after the deployment");
-  if (!guard) return std::unexpected(guard.error());
-
-  const std::string column = sql_name(name);
-  const std::string helper = made_name({name, "syzygy_written"});
-  Bridge bridge = bridge_for(action, name, helper, "boolean");
-  bridge.first_trigger = trigger_name('!', action, name);
-  bridge.first_event = "UPDATE OF " + column;
-  bridge.body = fmt::format(R"(  IF TG_OP = 'UPDATE' AND NEW.{1} IS DISTINCT FROM OLD.{1} THEN
-    RETURN NEW;  -- the backfill or the first trigger has handled this row
-  ELSIF TG_NARGS > 0 OR (TG_OP = 'INSERT' AND NEW.{1} IS NULL AND NEW.{0} IS DISTINCT FROM NULL) THEN
-    NEW.{1} := true;
-  ELSIF NEW.{1} IS NOT TRUE THEN
-    BEGIN
-      NEW.{0} := {2};
-      NEW.{1} := false;
-    EXCEPTION WHEN OTHERS THEN
-      NEW.{0} := NULL;
-      NEW.{1} := NULL;
-    END;
-  END IF;
-)",
-                            column, bridge.column, over_new_row(value, sql_name(action.object.name)));
-  bridge.backfill = bridge.column + " = false, " + column + " = " + value;
-  // An UPDATE trigger may change the inputs of a row after the backfill has read them, as it would for the original.
-  const bool comparable = update_triggers(schema_, action.object).empty();
-  const std::string computed = "(" + value + ")::" + type_sql(added_column(action.object, name)->action.type);
-  bridge.condition = bridge.column + " IS NOT NULL" +
-                     (comparable ? " AND (" + bridge.column + " OR " + same_value(column, computed) + ")" : "");
-  bridge.repair = fmt::format(
-      "UPDATE {0} SET {1} = true WHERE {1} IS NULL AND {2} IS NOT NULL; UPDATE {0} SET {3} WHERE NOT ({4});",
-      bridge.table, bridge.column, column, bridge.backfill, bridge.condition);
-  const Validation verification = bridge.verification();
-  const std::string finish =
-      guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")), bridge.remove());
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, finish);
-  pieces[kBackfillPiece].acts_as = analysis_of(action);  // later statements may read the filled column
-  // After a revert, the values in the column are final.
-  pieces.back().down = bridge.install() + ";\nUPDATE " + bridge.table + " SET " + bridge.column + " = true;\n" +
-                       verification.add() + ";\n" + verification.validate();
-  return pieces;
+std::unexpected<Error> Rewriter::ask_about_two_defaults(const Action& action) const {
+  return refuse("SPLIT_STAGE_NEEDED",
+                "gives " + described(action) +
+                    " one default for existing rows and another for new ones. Pass --stage pre_deploy if rows "
+                    "inserted during the deployment count as new, or --stage post_deploy if they count as existing");
 }
 
 }  // namespace syzygy

@@ -1,7 +1,8 @@
 // layout.h - turns the parts of a split migration into files in the directory's format.
 //
-// The first part keeps the migration's file and number. The others get the next free numbers. If there are none, they
-// go after the last migration, provided that no migration in between depends on them. Pure.
+// The first part keeps the migration's file and number. The others are named for what they do, and get the next free
+// numbers. If there are none, they go after the last migration, provided that no migration in between depends on them.
+// Pure.
 #pragma once
 
 #include <string>
@@ -15,10 +16,10 @@
 
 namespace syzygy {
 
-// REQUIRES: `migrations` are those of the listing, `migration` one of them, parts not empty. Errors
+// REQUIRES: `migrations` are those of the listing, `migration` one of them, the split has parts. Errors
 // (kFailedPrecondition): reason SPLIT_NO_NUMBER, and those of writing.h.
 Result<std::vector<LaidFile>> lay_out(const Listing& listing, std::string_view format, Dialect dialect,
                                       const std::vector<Migration>& migrations, const Migration& migration,
-                                      const std::vector<SplitPart>& parts);
+                                      const SplitResult& split);
 
 }  // namespace syzygy

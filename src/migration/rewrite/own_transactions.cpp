@@ -148,6 +148,10 @@ class TransactionSplitter {
       const bool neutral = std::ranges::all_of(
           classified, [](const ClassifiedStatement& one) { return one.whole.verdict == Verdict::kNeutral; });
       parts.push_back({neutral ? so_far : whole_.value_or(decision.stage), false, part.up.text, {}});
+      for (std::size_t i = 0; i < analyses.size(); ++i) {
+        if (classified[i].whole.verdict == Verdict::kNeutral) continue;
+        for (const Action& action : analyses[i].actions) parts.back().purposes.push_back(purpose_of(action));
+      }
     }
     if (so_far == Stage::kPostDeploy && parts.front().stage == Stage::kPreDeploy) {
       return refuse(first, "SPLIT_ORDER",

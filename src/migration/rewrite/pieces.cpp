@@ -32,6 +32,11 @@ std::vector<const Action*> in_execution_order(const Analysis& analysis) {
 
 std::string described(const Action& action) { return "column " + action.part + " of " + describe(action.object); }
 
+bool names_any(const Action& action, const std::vector<std::string>& columns) {
+  const std::vector<std::string> named = action.kind == ActionKind::kUpdate ? action.columns : std::vector{action.part};
+  return std::ranges::find_first_of(named, columns) != named.end();
+}
+
 Piece Rewriter::piece(Stage stage, std::size_t step, std::string text, std::string down) {
   Piece made;
   made.stage = stage;
@@ -85,6 +90,28 @@ bool Rewriter::any_later(const ObjectName& table, const std::function<bool(const
     return std::ranges::any_of(
         later.actions, [&](const Action& action) { return same_object(action.object, table) && matches(action); });
   });
+}
+
+bool Rewriter::is_required_later(const ObjectName& table, const std::string& column) const {
+  return any_later(table,
+                   [&](const Action& later) { return later.kind == ActionKind::kSetNotNull && later.part == column; });
+}
+
+bool Rewriter::changes_rows_later(const ObjectName& table) const {
+  return any_later(table, [](const Action& later) {
+    return later.kind == ActionKind::kUpdate || later.kind == ActionKind::kDelete;
+  });
+}
+
+std::optional<std::string> Rewriter::later_default(const ObjectName& table, const std::string& column) const {
+  std::optional<std::string> found;
+  for (auto i = static_cast<std::size_t>(analysis_ - migration_.data()) + 1; i < migration_.size(); ++i) {
+    for (const Action& later : migration_[i].actions) {
+      if (later.kind != ActionKind::kSetDefault || later.part != column || !same_object(later.object, table)) continue;
+      found = default_of(statements_[i].text, later.position).value_or("");
+    }
+  }
+  return found;
 }
 
 std::unexpected<Error> Rewriter::refuse(std::string reason, const std::string& why,

@@ -19,6 +19,7 @@
 #include "migration/rewrite/bridge.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/preconditions.h"
+#include "migration/rewrite/purpose.h"
 #include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
 #include "migration/schema/types.h"
@@ -41,12 +42,14 @@ struct Piece {
   bool scans = false;         // reads the whole table, so it must not follow a lock in its transaction
   bool repeats = false;       // repeats a pre-deploy piece, so later statements do not depend on it
   bool swaps = false;         // replaces a column with its converted copy
+  bool ends_bridge = false;   // removes a bridge, on which the previous release relies
   bool adopts = false;        // indexes a partitioned table, which adopts matching indexes of its partitions
   bool delayed = false;       // drops what a later piece restores, so it runs as late as it can
   std::string text;           // the new SQL, without the last semicolon; empty: the old statement, byte for byte
   // What it is ordered by. Required unless `text` is a single statement that shows what it touches.
   std::optional<Analysis> acts_as;
-  std::string down;  // reverts it; empty if the author's down migration does, or nothing is needed
+  std::optional<Purpose> purpose;  // if its first action does not say it
+  std::string down;                // reverts it; empty if the author's down migration does, or nothing is needed
   bool down_outside = false;
   bool down_last = false;  // runs after the author's down migration, not before
   // apart_key() of a column that the migration adds, if this piece completes it after the deployment, or drops it.
@@ -67,20 +70,33 @@ struct Piece {
 // "column NAME of OBJECT", for messages.
 std::string described(const Action& action);
 
+// Whether the action changes one of the columns.
+bool names_any(const Action& action, const std::vector<std::string>& columns);
+
+// The migration that is rewritten.
+struct Original {
+  std::span<const Statement> statements;
+  std::span<const Analysis> analyses;  // of the statements
+  std::string schema;                  // Migration::schema
+  bool staged = false;                 // the result has several parts, between which the application writes
+  bool answered = false;               // SplitOptions::unclear is the author's choice, not that of an earlier split
+};
+
 class Rewriter {
  public:
-  // All by reference. `schema` is the database before the migration, `directory` what the earlier migrations alone
-  // reveal of it, `own` Migration::schema. `staged`: the result has several parts, between which the application
-  // writes.
-  Rewriter(const SplitOptions& options, const Schema& schema, const Schema& directory, const std::string& own,
-           std::span<const Analysis> migration, bool staged, std::vector<std::string>& notes)
+  // `schema` is the database before the migration, `directory` what the earlier migrations alone reveal of it. The
+  // references and spans must outlive the rewriter.
+  Rewriter(const SplitOptions& options, const Schema& schema, const Schema& directory, const Original& original,
+           std::vector<std::string>& notes)
       : options_(options),
         schema_(schema),
         initial_(schema),
         directory_(directory),
-        own_(own),
-        migration_(migration),
-        staged_(staged),
+        own_(original.schema),
+        statements_(original.statements),
+        migration_(original.analyses),
+        staged_(original.staged),
+        answer_(original.answered ? options.unclear : std::nullopt),
         notes_(notes) {
     schema_.begin_migration();
   }
@@ -88,7 +104,7 @@ class Rewriter {
   // After the statements that pieces_of() has seen.
   [[nodiscard]] const Schema& schema() const { return schema_; }
 
-  // REQUIRES: called for each statement in order; `analysis` is an element of `migration`.
+  // REQUIRES: called for each statement in order; `analysis` is an element of Original::analyses.
   // Errors: as split_migration().
   Result<std::vector<Piece>> pieces_of(const std::string& statement, const Analysis& analysis,
                                        const ClassifiedStatement& classified, const std::string& place,
@@ -140,10 +156,17 @@ class Rewriter {
   // type_pieces.cpp
   Treated change_type(const Action& action, const ClassifiedAction& classified);
   Treated change_type_without_rewrite(const Action& action, const ClassifiedAction& classified, TypeWork work);
+  [[nodiscard]] Result<Stage> stage_of_swap(const Action& action) const;
   [[nodiscard]] std::optional<std::string> written_check(const Action& action, const std::string& constraint) const;
   // fill_pieces.cpp
   Treated fill(const Action& action, const ClassifiedAction& classified);
+  [[nodiscard]] std::optional<Pieces> fill_with_constant(const Action& action, const std::string& value);
+  Treated fill_as_staged(const Action& action, const std::optional<std::string>& repeatable, bool constant);
+  static Pieces before_and_after(const std::string& repeatable);
   Treated set_default(const Action& action);
+  [[nodiscard]] std::unexpected<Error> ask_about_two_defaults(const Action& action) const;
+  // derived_pieces.cpp
+  [[nodiscard]] bool is_dropped_later(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] bool can_derive(const Action& action, const Conversion& conversion) const;
   Treated derive_column(const Action& action, const std::string& value, const Conversion& conversion);
   // bridge_pieces.cpp
@@ -153,12 +176,14 @@ class Rewriter {
   [[nodiscard]] std::unexpected<Error> refuse_domain(const std::string& what, const std::string& domain) const;
   [[nodiscard]] Bridge bridge_for(const Action& action, const std::string& column, const std::string& helper,
                                   std::string type) const;
-  // Four pieces: install, backfill, verify, and `finish`, which is the principal one.
+  // Four pieces: install, backfill, verify, and `finish`, which is the principal one. The last two run in `end`.
   [[nodiscard]] Pieces bridge_pieces(const Action& action, const Preconditions& preconditions, const std::string& guard,
-                                     const Bridge& bridge, const Validation& verification, std::string finish) const;
+                                     const Bridge& bridge, const Validation& verification, std::string finish,
+                                     Stage end = Stage::kPostDeploy) const;
   static constexpr std::size_t kBackfillPiece = 1;
-  [[nodiscard]] Piece backfill_piece(const Action& action, const Backfill& backfill) const;
-  static std::string trigger_name(char prefix, const Action& action, const std::string& column);
+  [[nodiscard]] Piece backfill_piece(const Action& action, const std::string& column, const Backfill& backfill) const;
+  static std::string trigger_name(char prefix, const Action& action, const std::string& column,
+                                  std::string_view purpose);
   static std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
   // sqlite_pieces.cpp
   Treated treat_in_sqlite(const Action& action, const ClassifiedAction& classified);
@@ -184,6 +209,10 @@ class Rewriter {
   [[nodiscard]] Analysis analysis_of(const Action& action) const;  // of one action of the current statement
   // Whether a later statement has such an action on the table.
   [[nodiscard]] bool any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const;
+  [[nodiscard]] bool is_required_later(const ObjectName& table, const std::string& column) const;  // SET NOT NULL
+  [[nodiscard]] bool changes_rows_later(const ObjectName& table) const;
+  // The last default that a later statement gives the column; empty if it cannot be read.
+  [[nodiscard]] std::optional<std::string> later_default(const ObjectName& table, const std::string& column) const;
   void remember(const Action& action, const ClassifiedAction& classified, bool treated);
 
   const SplitOptions& options_;
@@ -191,14 +220,17 @@ class Rewriter {
   const Schema& initial_;  // before the migration
   const Schema& directory_;
   std::string own_;  // empty once the migration has set another search_path
+  std::span<const Statement> statements_;
   std::span<const Analysis> migration_;
   bool staged_;
+  std::optional<Stage> answer_;  // the stage that the author gave
   std::vector<std::string>& notes_;
   std::vector<Added> added_;  // columns that this migration added so far
   // Columns and indexes that are added to tables in use in separate files. To a later file they are no longer new.
   std::set<std::string> apart_;
-  std::set<std::string> filled_;            // new columns that an UPDATE has filled, by apart_key()
-  std::set<std::string> swapped_not_null_;  // columns whose type change also makes them NOT NULL
+  // New columns that an UPDATE has filled, by apart_key(), with the stage in which a later SET DEFAULT can run.
+  std::map<std::string, Stage> filled_;
+  std::set<std::string> proved_not_null_;  // columns that the end of their bridge makes NOT NULL
   // Constraints that it has dropped, by apart_key(): true if old code needs the constraint.
   std::map<std::string, bool> dropped_constraints_;
   std::size_t commands_ = 0;

@@ -89,6 +89,7 @@ constexpr const char* kDependents =
     R"(SELECT {description} || ' depends on the column and would be lost with it'
       FROM col JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum
       WHERE NOT EXISTS (SELECT FROM pg_attrdef WHERE classid = 'pg_attrdef'::regclass AND oid = objid AND adnum = attnum)
+        AND NOT EXISTS (SELECT FROM pg_trigger WHERE classid = 'pg_trigger'::regclass AND oid = objid AND tgname ~ '^!syzygy_')
         AND NOT EXISTS (SELECT FROM pg_constraint WHERE classid = 'pg_constraint'::regclass AND oid = objid
           AND (contype = 'n' OR conname = {own})))";
 constexpr const char* kForeignGrantor =
@@ -167,6 +168,11 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
   return converts && column != nullptr && column->owns_sequence ? "the column owns a sequence" : "";
 }
 
+std::optional<LayoutChange> layout_change(const Preconditions& preconditions) {
+  if (preconditions.recipe == Recipe::kDefault) return std::nullopt;
+  return LayoutChange{preconditions.table.name, preconditions.recipe == Recipe::kConvert};
+}
+
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table) {
   std::set<std::string> names;
   for (const KnownTable* part : table_and_partitions(schema, table)) {
@@ -195,8 +201,9 @@ std::string guard_sql(const Preconditions& preconditions, const std::vector<std:
   const Conversion& conversion = preconditions.conversion;
   for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
   add(kFiredTriggers, accepted_triggers);
-  if (recipe != Recipe::kDefault) {
+  if (const auto change = layout_change(preconditions)) {
     for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
+    queries.push_back(positional_routines_query(*change, preconditions.table_sql));
   }
   if (recipe == Recipe::kRename || recipe == Recipe::kConvert) {
     for (const char* query : {kUnsupportedColumn, kPartitionKey, kColumnTriggers}) add(query);

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "migration/rewrite/conversion.h"
+#include "migration/rewrite/positional_use.h"
 #include "migration/schema/schema.h"
 
 namespace syzygy {
@@ -31,6 +33,9 @@ struct Preconditions {
 
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
 std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions);
+
+// How the recipe changes the table's columns, beyond what the original statement does; nullopt if it does not.
+std::optional<LayoutChange> layout_change(const Preconditions& preconditions);
 
 // The known triggers of the table and its partitions that every UPDATE fires, sorted.
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);

@@ -1,14 +1,21 @@
 // Renames: both names must work for the duration of a deployment.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
+#include "migration/schema/table_indexes.h"
 
 namespace syzygy {
 namespace {
+
+constexpr const char* kThroughView =
+    "A view can stand for the table, but these do not work on it: GROUP BY the primary key while selecting other "
+    "columns, ON CONFLICT ON CONSTRAINT, system columns such as xmin, MERGE before PostgreSQL 17, TRUNCATE and COPY. "
+    "If old code uses none of them, pass --stage pre_deploy; if new code uses none, pass --stage post_deploy";
 
 // Inside a string literal that format() reads.
 std::string doubled(std::string_view text) {
@@ -51,6 +58,32 @@ std::string no_more_open(const std::string& view, const std::string& table) {
                      as_sql_text(view), doubled(view), as_sql_text(table));
 }
 
+// A view's column takes its domain's default, which would hide the one that the table gives it.
+std::string same_defaults(const std::string& view, const std::string& table) {
+  return fmt::format(R"(  FOR given IN
+    SELECT attname, pg_get_expr(adbin, adrelid) AS value FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+      WHERE attrelid = {1}::regclass AND typdefault IS NOT NULL AND attgenerated = ''
+  LOOP
+    EXECUTE format('ALTER VIEW %s ALTER COLUMN %I SET DEFAULT %s', {0}, given.attname, given.value);
+  END LOOP;
+)",
+                     as_sql_text(view), as_sql_text(table));
+}
+
+bool is_in_unique_key(const Schema& schema, const ObjectName& name, const std::string& column) {
+  const KnownTable* table = schema.find_table(name);
+  if (table == nullptr) return false;
+  const bool by_constraint = std::ranges::any_of(table->constraints, [&](const auto& named) {
+    const KnownConstraint& key = named.second;
+    return (key.kind == ConstraintKind::kUnique || key.kind == ConstraintKind::kPrimaryKey) &&
+           std::ranges::count(key.columns, column) > 0;
+  });
+  return by_constraint || std::ranges::any_of(indexes_of(schema, *table), [&](const KnownIndex* index) {
+           return index->unique && std::ranges::count(index->columns, column) > 0;
+         });
+}
+
 std::string granting(const std::string& body) {
   return "DO $syzygy$\nDECLARE\n  given record;\nBEGIN\n" + body + "END\n$syzygy$";
 }
@@ -64,6 +97,62 @@ std::string require_same_type(const std::string& table, const std::string& colum
   END IF;
 )",
                      as_sql_text(table), as_sql_text(column), as_sql_text(copy));
+}
+
+// The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
+//
+// A statement that gives both columns different values is resolved by the one that it changes, and otherwise rejected.
+// An INSERT has no earlier values, and cannot tell a default in the original column from a given value. It therefore
+// signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had named both.
+std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known) {
+  const std::string original = sql_name(rename.part);
+  const bool marks_omission = !bridge.column_default.empty();
+  const auto changed = [](const std::string& column) { return differs_sql("NEW." + column, "OLD." + column); };
+  const std::string token = "statement_timestamp() || ROW(NEW." + bridge.column + ")::text";
+  const std::string has_value = "NEW." + bridge.column + " IS DISTINCT FROM NULL";
+  // The copy lacks the original's default, so SET ... = DEFAULT would write NULL.
+  const std::string no_default =
+      marks_omission && known.has_default
+          ? reject_write_sql(bridge.read_signal() + " = 'omitted'",
+                             "column " + rename.new_name + " has no default until its rename is complete",
+                             "Write the value instead of DEFAULT.", "    ")
+          : "";
+  return fmt::format(
+             R"(  IF TG_NARGS = 0 THEN
+    NEW.{copy} := NEW.{original};
+  ELSIF TG_ARGV[0] = 'named' THEN
+    syzygy_conflict := {signal} = {token}
+      OR NEW.{copy} IS NOT DISTINCT FROM NULL AND OLD.{copy} IS DISTINCT FROM NULL AND NEW.{original} IS DISTINCT FROM NULL;
+  ELSIF TG_OP = 'UPDATE' THEN
+{no_default}    IF {copy_changed} THEN
+      syzygy_conflict := {original_changed} AND {differ};
+      NEW.{original} := NEW.{copy};
+    END IF;
+  ELSIF {differ} AND {given} THEN
+    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL AND NOT EXISTS (SELECT FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      WHERE attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND attname = {original_name}
+        AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL));
+    IF syzygy_conflict AND NEW.{copy} IS NOT DISTINCT FROM NULL THEN  -- some ORMs insert NULL into every unused column
+      syzygy_conflict := false;
+      NEW.{copy} := NEW.{original};
+    END IF;
+    NEW.{original} := NEW.{copy};
+    PERFORM {set_token};
+  ELSE
+    PERFORM {reset};
+  END IF;
+)",
+             fmt::arg("copy", bridge.column), fmt::arg("original", original),
+             fmt::arg("original_name", as_sql_text(rename.part)), fmt::arg("signal", bridge.read_signal()),
+             fmt::arg("token", token), fmt::arg("no_default", no_default),
+             fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("original_changed", changed(original)),
+             fmt::arg("differ", differs_sql("NEW." + original, "NEW." + bridge.column)),
+             fmt::arg("given", marks_omission ? "(" + has_value + " OR NOT " + bridge.was_omitted(bridge.column) + ")"
+                                              : has_value),
+             fmt::arg("set_token", bridge.set_signal(token)), fmt::arg("reset", bridge.set_signal("''"))) +
+         reject_write_sql("syzygy_conflict",
+                          "columns " + rename.part + " and " + rename.new_name + " were given different values",
+                          "They are the old and the new name of one column. Write only one of them.", "  ");
 }
 
 }  // namespace
@@ -85,8 +174,8 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
     return refuse("SPLIT_REFUSED",
                   "renames " + describe(action.object) + " to " + action.new_name +
                       ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
-                      "change only what the code calls it; or pass --bridge-renames, which renames the table and keeps "
-                      "a view under the old name until post-deploy");
+                      "change only what the code calls it; or pass --bridge-renames with --stage. " +
+                      kThroughView);
   }
   const bool name_reused = any_later(action.object, [](const Action& later) {
     return later.kind == ActionKind::kCreate || later.kind == ActionKind::kReplace;
@@ -100,24 +189,28 @@ Rewriter::Treated Rewriter::rename_table(const Action& action) {
             (name_reused ? "reusing that name" : "changing a column's type") +
             ". Do that in a later release, or leave the file unsplit and give it a stage with -- syzygy:stage");
   }
-  const std::string table = table_of(action);
-  const std::string renamed = name_beside(action, action.new_name);
-  const std::string view = "CREATE VIEW " + table + " AS SELECT * FROM " + renamed;
-  const std::string of_table = as_sql_text(renamed) + "::regclass";
+  if (!answer_) {
+    return refuse("SPLIT_STAGE_NEEDED", "renames " + describe(action.object) + " to " + action.new_name +
+                                            ", so one release must use a view during the deployment. " + kThroughView);
+  }
+  const bool before = answer_ == Stage::kPreDeploy;
+  const std::string view = name_beside(action, before ? action.object.name : action.new_name);
+  const std::string table = name_beside(action, before ? action.new_name : action.object.name);
+  const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
+  const std::string of_table = as_sql_text(table) + "::regclass";
   const std::string privileges =
-      granting(same_owner(table, renamed) + no_more_open(table, renamed) +
+      granting(same_defaults(view, table) + same_owner(view, table) + no_more_open(view, table) +
                copy_privileges("pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = " + of_table +
                                    " AND acl.grantee <> relowner",
-                               as_sql_text("ON " + table) + "::text") +
+                               as_sql_text("ON " + view) + "::text") +
                copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " + of_table +
                                    " AND attnum > 0 AND NOT attisdropped",
-                               "format('(%I) ON %s', attname, " + as_sql_text(table) + ")"));
-  Pieces pieces{principal(pre(0, {})), pre(0, view, "DROP VIEW IF EXISTS " + table), pre(0, privileges)};
-  pieces.back().acts_as = analysis_of(action);
-  pieces.push_back(post(0, "DROP VIEW " + table, view + ";\n" + privileges));
-  notes_.push_back(place_ +
-                   ": the view under the old name forwards reads and writes, but LOCK TABLE, TRUNCATE and COPY ... "
-                   "FROM do not work on it as on a table");
+                               "format('(%I) ON %s', attname, " + as_sql_text(view) + ")"));
+  Pieces pieces{pre(0, create, "DROP VIEW IF EXISTS " + view), pre(0, privileges),
+                post(0, "DROP VIEW " + view, create + ";\n" + privileges)};
+  pieces[1].acts_as = analyze_statement(Dialect::kPostgres, create);
+  pieces.back().down_last = !before;  // the author's down migration frees the name
+  pieces.insert(before ? pieces.begin() : pieces.end(), principal(piece(*answer_, 0, {})));
   return pieces;
 }
 
@@ -144,25 +237,28 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
                                     .column = action.part};
   auto guard = guard_for(preconditions, renames, "Keep the column's name, and change only what the code calls it");
   if (!guard) return std::unexpected(guard.error());
+  if (!answer_ && is_in_unique_key(schema_, action.object, action.part)) {
+    return refuse(
+        "SPLIT_STAGE_NEEDED",
+        renames + ", which is part of a unique key. Until the post-deploy migrations " + action.new_name +
+            " is a copy without that key, so ON CONFLICT on it fails and searches scan the table. If new code "
+            "can do without the key until then, pass --stage post_deploy. Otherwise keep the column's name, "
+            "and change only what the code calls it");
+  }
 
   const std::string old_name = sql_name(action.part);
   const std::string collation = known->collation.value_or("");
+  Bridge bridge = bridge_for(action, action.new_name, action.new_name,
+                             type_sql(known->type) + (collation.empty() ? "" : " COLLATE " + sql_name(collation)));
   // DEFAULT NULL overrides the default of a domain, which would look like a value written by new code.
-  Bridge bridge = bridge_for(
-      action, action.new_name, action.new_name,
-      type_sql(known->type) + (collation.empty() ? "" : " COLLATE " + sql_name(collation)) + " DEFAULT NULL");
-  bridge.first_trigger = trigger_name('!', action, action.new_name);
-  bridge.first_event = "INSERT OR UPDATE";
-  // The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
-  bridge.body = fmt::format(R"(  IF TG_NARGS = 0 THEN
-    NEW.{1} := NEW.{0};
-  ELSIF TG_OP = 'INSERT' THEN
-    IF NEW.{1} IS DISTINCT FROM NULL THEN NEW.{0} := NEW.{1}; END IF;
-  ELSIF record_image_ne(ROW(NEW.{1}), ROW(OLD.{1})) THEN
-    NEW.{0} := NEW.{1};
-  END IF;
-)",
-                            old_name, bridge.column);
+  bridge.type += " DEFAULT NULL";
+  // Where new code may write NULL, NULL does not show that the copy was omitted.
+  if (!known->not_null) bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
+  bridge.triggers.insert(bridge.triggers.begin(),
+                         {{trigger_name('!', action, action.new_name, "named"), "UPDATE OF " + old_name, "named"},
+                          {trigger_name('!', action, action.new_name, "sync"), "INSERT OR UPDATE", "first"}});
+  bridge.declarations = "  syzygy_conflict boolean;\n";
+  bridge.body = rename_body(bridge, action, *known);
   bridge.backfill = bridge.column + " = " + old_name;
   bridge.condition = same_value(bridge.column, old_name);
   bridge.repair = rename_repair(bridge.table, old_name, bridge.column);
@@ -173,13 +269,13 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
       guarded_block(drop_guard_sql(preconditions, action.new_name, constraint_name(action, action.new_name, "verify")),
                     bridge.remove() + ";\n" + statement_);
   Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, bridge.verification(), std::move(swap));
+  pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, action.new_name);
+  pieces.front().purpose->phrase += " of " + action.part;
   pieces.back().acts_as = analysis_of(action);
 
   const std::string limits = fmt::format(
       "Until the post-deploy migrations, column {1} is a copy of {0} without its indexes, constraints and default.\n"
-      "Searching by {1} can be slow, and ON CONFLICT ({1}) fails.\n"
-      "An INSERT with an explicit NULL for {1} stores the default of {0}, if it has one.\n"
-      "SET {1} = DEFAULT writes NULL.",
+      "Searching by {1} can be slow, and ON CONFLICT ({1}) fails.",
       old_name, bridge.column);
   const std::string privileges =
       ";\n" +
@@ -191,8 +287,8 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   pieces.back().down += privileges;
   notes_.push_back(place_ + ": until the post-deploy migrations, " + action.new_name + " lacks the indexes, " +
                    "constraints and default of " + action.part +
-                   ": searches can be slow, ON CONFLICT on it fails, and an explicit NULL in an INSERT gets the "
-                   "default; a prepared SELECT * fails after each stage until it is prepared again");
+                   ": searches can be slow, and ON CONFLICT on it fails; a prepared SELECT * fails after each stage "
+                   "until it is prepared again");
   return pieces;
 }
 

@@ -57,6 +57,14 @@ bool commute(const Piece& earlier, const Piece& later) {
          });
 }
 
+bool is_indifferent_to_types(const Action& action) {
+  using enum ActionKind;
+  const ObjectKind object = action.object.kind;
+  if (action.kind == kDrop) return object == ObjectKind::kView || object == ObjectKind::kIndex;
+  return action.kind == kSetNotNull || action.kind == kDropDefault || action.kind == kAddConstraint ||
+         action.kind == kValidateConstraint || action.kind == kDropConstraint;
+}
+
 // A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
 bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
   const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
@@ -120,7 +128,9 @@ void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
       const bool drops = does_to(piece, ActionKind::kDropDefault, column);
       if (!drops && (&piece < &swap || !does_to(piece, ActionKind::kSetDefault, column))) continue;
       if (piece.analysis.actions.size() > 1) continue;
-      piece.stage = Stage::kPostDeploy;
+      // Old code needs the default until the deployment, unless the migration sets another one.
+      if (swap.stage == Stage::kPreDeploy && drops && !piece.neutral) continue;
+      piece.stage = swap.stage;
       piece.neutral = false;
       piece.delayed = &piece < &swap;
     }
@@ -218,18 +228,60 @@ void move_delayed(std::vector<Piece>& pieces) {
   }
 }
 
+// Whether `piece` cannot run before the earlier one.
+bool depends_on(const Piece& piece, const Piece& earlier) {
+  // A validation or a unique index must see the rows as the migration has left them so far.
+  const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
+  const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
+  return earlier.command == piece.command || reads_its_rows || picks_index || must_precede(earlier, piece) ||
+         annotates(piece, earlier);
+}
+
+// Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
+bool is_final(const Piece& piece) {
+  if (piece.stage != Stage::kPostDeploy || piece.neutral || piece.delayed || piece.scans) return false;
+  const auto is_final_action = [](const Action& action) {
+    const bool writes = action.kind == ActionKind::kUpdate || action.kind == ActionKind::kDelete;
+    return takes_away(action) && !writes;
+  };
+  return piece.ends_bridge || std::ranges::any_of(piece.analysis.actions, is_final_action);
+}
+
+bool can_fail_later(const Piece& piece) {
+  return piece.stage == Stage::kPostDeploy && !piece.neutral && !piece.delayed && !is_final(piece);
+}
+
+// Moves each final piece, with those that depend on it, behind the last piece that can fail.
+void move_final_pieces(std::vector<Piece>& pieces) {
+  for (std::size_t i = pieces.size(); i-- > 0;) {
+    if (!is_final(pieces[i])) continue;
+    std::size_t end = i;
+    for (std::size_t j = i + 1; j < pieces.size(); ++j) {
+      // Any other setting may change what the piece means.
+      if (pieces[j].setting && !pieces[j].analysis.actions.back().setting.ends_with("_timeout")) break;
+      if (can_fail_later(pieces[j])) end = j + 1;
+    }
+    // [first, j) holds the pieces that move. Each independent piece is rotated in front of them.
+    auto first = pieces.begin() + static_cast<std::ptrdiff_t>(i);
+    for (auto piece = first + 1; piece < pieces.begin() + static_cast<std::ptrdiff_t>(end); ++piece) {
+      const bool follows = piece->stage == Stage::kPostDeploy && !piece->setting &&
+                           std::any_of(first, piece, [&](const Piece& moved) { return depends_on(*piece, moved); });
+      if (!follows) first = std::rotate(first, piece, piece + 1);
+    }
+  }
+}
+
 // The first round in which `piece` may run, as far as the earlier piece is concerned.
 std::size_t round_after(const Piece& earlier, const Piece& piece) {
   const std::size_t next = earlier.round + 1;
   // Nothing reads a whole table while an earlier statement of its transaction holds a lock on one.
   if (piece.scans && !piece.outside && !earlier.neutral && !earlier.scans) return next;
   if (earlier.command == piece.command) {
-    return piece.step > earlier.step ? next : piece.step == earlier.step ? earlier.round : 0;
+    if (piece.step < earlier.step) return 0;
+    return piece.step > earlier.step && !piece.outside ? next : earlier.round;
   }
-  // A validation or a unique index must see the rows as the migration has left them so far.
-  const bool reads_its_rows = (piece.scans || piece.outside) && changes_rows(earlier);
-  const bool picks_index = (piece.adopts && earlier.outside) || may_bind_to_dropped_index(earlier, piece);
-  if (!reads_its_rows && !picks_index && !must_precede(earlier, piece) && !annotates(piece, earlier)) return 0;
+  const bool waits = is_final(piece) && can_fail_later(earlier);
+  if (!waits && !depends_on(piece, earlier)) return 0;
   return earlier.outside && !piece.outside ? next : earlier.round;
 }
 
@@ -279,7 +331,14 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
+  const Action& second = later.analysis.actions.front();
+  if (drops(first, ObjectKind::kTrigger) && defines_routine(second) && second.returns.contains("trigger") &&
+      before.exists(second.object)) {
+    return "the trigger could call the new definition of " + describe(second.object);
+  }
   if (commute(earlier, later)) return {};
+  // The guard of a swap has made sure that no constraint, index or view depends on the column.
+  if (later.swaps && std::ranges::all_of(earlier.analysis.actions, is_indifferent_to_types)) return {};
   if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
     if (earlier.retires_overload) return {};
     if (std::ranges::all_of(earlier.analysis.actions, removes_name)) {
@@ -319,6 +378,7 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
 }
 
 void assign_rounds(std::vector<Piece>& pieces) {
+  move_final_pieces(pieces);
   move_delayed(pieces);
   follow_earlier_pieces(pieces);
   // A piece that is delayed takes everything that depends on it along.

@@ -15,7 +15,8 @@ namespace syzygy {
 void assign_stages(std::vector<Piece>& pieces, const Schema& before);
 
 // Sets Piece::round, and may reorder independent pieces. Within a stage, rounds run in order; within a round, one
-// transaction runs first, then each piece that must run outside a transaction.
+// transaction runs first, then each piece that must run outside a transaction. After the deployment, what can
+// fail runs before what the previous release would miss, unless it depends on that.
 void assign_rounds(std::vector<Piece>& pieces);
 
 // Why `earlier`, a post-deploy piece, cannot run after `later`; empty if it can. `before`: the schema before the

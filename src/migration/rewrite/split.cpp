@@ -19,6 +19,7 @@
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
+#include "migration/sql/split_output.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/context.h"
 #include "migration/stage/lookahead.h"
@@ -75,13 +76,20 @@ Result<Half> read_half(Dialect dialect, const Script& script) {
 
 bool related(const ObjectName& a, const ObjectName& b) { return !a.name.empty() && same_object(a, b); }
 
+// A stage that an earlier split chose answers no question.
+std::optional<Stage> authors_stage(const Migration& migration, const SplitOptions& options) {
+  if (options.unclear) return options.unclear;
+  return origin_of(options.dialect, migration.up.text) == FileOrigin::kSplit ? std::nullopt : migration.up.stage;
+}
+
 class Splitter {
  public:
   Splitter(const Migration& migration, const Schema& before, const SplitOptions& options)
       : migration_(migration),
         directory_(before),
         schema_(options.catalogue != nullptr ? *options.catalogue : before),
-        options_(options) {
+        options_(options),
+        answer_(authors_stage(migration, options)) {
     if (!options_.unclear) options_.unclear = migration.up.stage;
   }
 
@@ -125,6 +133,7 @@ class Splitter {
     assign_rounds(pieces_);
     group_into_files();
     if (auto closed = check_access(); !closed) return std::unexpected(closed.error());
+    if (auto last = check_drops(); !last) return std::unexpected(last.error());
     if (auto whole = check_transaction(); !whole) return std::unexpected(whole.error());
     if (files_.empty()) return nothing("it only changes settings");
     const bool unchanged = !rewritten_ && files_.size() == 1;
@@ -164,6 +173,10 @@ class Splitter {
     return result;
   }
 
+  [[nodiscard]] Original original(bool staged) const {
+    return {up_.statements, effects_, migration_.schema, staged, answer_.has_value()};
+  }
+
   void use_context() {
     auto context = read_in_context(effects_, classified_, options_.stages);
     if (!context) return;
@@ -173,7 +186,7 @@ class Splitter {
 
   // Whether `migrate` would ask again, or choose another stage, unless the file records this one.
   [[nodiscard]] bool needs_marker(Stage stage) const {
-    if (decided_ && decided_ != stage) return true;
+    if ((decided_ && decided_ != stage) || (options_.record_stage && answer_ == stage)) return true;
     return migration_.up.stage != stage && std::ranges::any_of(classified_, [](const ClassifiedStatement& classified) {
              return classified.whole.verdict == Verdict::kAmbiguous;
            });
@@ -185,6 +198,10 @@ class Splitter {
     if (migration_.down) {
       part.down = without_directives(migration_.down->text);
       part.down_no_transaction = migration_.down->no_transaction;
+    }
+    for (std::size_t i = up_.first; i < up_.last; ++i) {
+      if (classified_[i].whole.verdict == Verdict::kNeutral) continue;
+      for (const Action& action : effects_[i].actions) part.purposes.push_back(purpose_of(action));
     }
     return SplitResult{{std::move(part)}, {}, std::move(notes_)};
   }
@@ -210,7 +227,7 @@ class Splitter {
 
   // For an SQLite file with its own BEGIN, COMMIT and PRAGMA statements, which cannot be split.
   Result<SplitResult> as_a_whole() {
-    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, has_post_stage(), notes_);
+    Rewriter rewriter(options_, schema_, directory_, original(has_post_stage()), notes_);
     std::optional<Stage> stage;
     std::size_t settled = up_.first;
     for (std::size_t i = up_.first; i < up_.last; ++i) {
@@ -282,7 +299,7 @@ class Splitter {
   Result<void> cut_into_pieces(bool staged) {
     pieces_.clear();
     notes_.clear();
-    Rewriter rewriter(options_, schema_, directory_, migration_.schema, effects_, staged, notes_);
+    Rewriter rewriter(options_, schema_, directory_, original(staged), notes_);
     const auto [rebuild, rebuilt] = rebuilding();
     std::optional<Stage> of_rebuild;
     for (std::size_t i = up_.first; i < up_.last; ++i) {
@@ -418,6 +435,40 @@ class Splitter {
           for (std::string& access : access_opened_by(action))
             opened.try_emplace(std::move(access), &file, piece.statement);
         }
+      }
+    }
+    return {};
+  }
+
+  // A failed validation must leave the previous release's tables and columns in place.
+  [[nodiscard]] Result<void> check_drops() const {
+    const auto removes = [&](const Action& action) {
+      const bool of_table =
+          action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+      if (of_table) return action.object.kind == ObjectKind::kTable;
+      return action.kind == ActionKind::kDropColumn || action.detail == ActionDetail::kColumn;
+    };
+    const auto validates = [](const Action& action) {
+      return action.kind == ActionKind::kValidateConstraint || action.constraint != ConstraintKind::kNone;
+    };
+    const Piece* removal = nullptr;
+    for (const File& file : files_) {
+      if (file.stage != Stage::kPostDeploy || options_.organize) continue;
+      const Piece* in_earlier_file = removal;
+      for (const std::size_t index : file.pieces) {
+        const Piece& piece = pieces_[index];
+        if (in_earlier_file != nullptr && (piece.outside || piece.scans) &&
+            std::ranges::any_of(piece.analysis.actions, validates)) {
+          return refuse(piece.statement, "SPLIT_ORDER",
+                        "\"" + excerpt(options_.dialect, up_.statements[piece.statement].text, 60) +
+                            "\" can fail on existing rows, but may depend on \"" +
+                            excerpt(options_.dialect, up_.statements[in_earlier_file->statement].text, 60) + "\" (" +
+                            place(in_earlier_file->statement) +
+                            "), after which the previous release cannot run again. Move it above that statement, "
+                            "with the names that exist there, or to a later migration");
+        }
+        const bool is_scratch = piece.neutral || !piece.drops.empty();
+        if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
       }
     }
     return {};
@@ -658,7 +709,26 @@ class Splitter {
     for (File& file : files_) {
       file.part.stage = file.stage;
       file.part.no_transaction = file.outside;
+      file.part.purposes = purposes_of(file);
     }
+  }
+
+  // Neutral statements, such as COMMENT, count only in a file that has no others.
+  [[nodiscard]] std::vector<Purpose> purposes_of(const File& file) const {
+    const bool only_neutral = std::ranges::all_of(file.pieces, [&](std::size_t i) { return pieces_[i].neutral; });
+    std::vector<Purpose> purposes;
+    for (const std::size_t index : file.pieces) {
+      const Piece& piece = pieces_[index];
+      if (piece.neutral && !only_neutral) continue;
+      if (piece.purpose) {
+        purposes.push_back(*piece.purpose);
+      } else if (piece.text.empty()) {
+        for (const Action& action : piece.analysis.actions) purposes.push_back(purpose_of(action));
+      } else {
+        purposes.push_back(purpose_of(piece.analysis.actions.front()));
+      }
+    }
+    return purposes;
   }
 
   // Whether old code cannot violate this unique index because the migration also adds its column or drops a stricter
@@ -877,6 +947,7 @@ class Splitter {
   const Schema& directory_;
   const Schema& schema_;  // before the migration
   SplitOptions options_;
+  std::optional<Stage> answer_;
   Half up_;
   std::vector<Analysis> effects_;  // determine the stages; for PostgreSQL, the analyses themselves
   std::vector<ClassifiedStatement> classified_;
@@ -906,9 +977,11 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
     result.why_not = "a backfill already runs in batches";
     return result;
   }
-  if (has_own_transactions(options.dialect, migration.up))
-    return split_between_transactions(migration, before, options);
-  return Splitter(migration, before, options).split();
+  auto split = has_own_transactions(options.dialect, migration.up)
+                   ? split_between_transactions(migration, before, options)
+                   : Splitter(migration, before, options).split();
+  if (split) split->answer = authors_stage(migration, options);
+  return split;
 }
 
 }  // namespace syzygy

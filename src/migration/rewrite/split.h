@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
@@ -38,6 +39,8 @@ struct SplitOptions {
   const Schema* catalogue = nullptr;  // the database before the migration, if available
   // The earlier migrations. Their text is needed to recreate a CHECK.
   std::span<const Migration> earlier = {};
+  std::span<const Migration> later = {};  // what they drop is not kept current
+  bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
 };
 
 // One output file: a transaction, or statements that run outside one.
@@ -47,12 +50,14 @@ struct SplitPart {
   std::string up;
   std::string down;
   bool down_no_transaction = false;
+  std::vector<Purpose> purposes = {};  // of its statements
 };
 
 struct SplitResult {
   std::vector<SplitPart> parts;  // in order; empty: there is nothing to split, `why_not` says why
   std::string why_not;
-  std::vector<std::string> notes;  // assumptions and limitations to show to the user
+  std::vector<std::string> notes;    // assumptions and limitations to show to the user
+  std::optional<Stage> answer = {};  // the stage that the author gave, which the files record
 };
 
 // `before`: the schema as the migrations before this one leave it. Errors

@@ -9,6 +9,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
+#include "migration/rules/type_family.h"
 
 namespace syzygy {
 namespace {
@@ -135,6 +136,33 @@ Rewriter::Treated Rewriter::change_type_without_rewrite(const Action& action, co
   return pieces;
 }
 
+// One column serves both releases, so one of them meets the other's type. Old code survives a wider type of the same
+// family. Whether new code survives the old type, only the author knows.
+Result<Stage> Rewriter::stage_of_swap(const Action& action) const {
+  if (answer_ == Stage::kPostDeploy) return Stage::kPostDeploy;
+  const KnownColumn* known = schema_.column(action.object, action.part);
+  const std::string from = known != nullptr ? known->type : "";
+  if (!action.converts && is_wider_in_family(schema_, from, action.type)) return Stage::kPreDeploy;
+  const bool keeps_values = !action.converts && !type_change(schema_, from, action.type).narrows;
+  if (keeps_values && answer_ == Stage::kPreDeploy) return Stage::kPreDeploy;
+
+  const std::string alter = "ALTER TABLE " + table_of(action);
+  const std::string column = sql_name(action.part);
+  const std::string other = sql_name(made_name({action.part, "new"}));
+  const std::string type = type_of(statement_, action.position).value_or(ColumnType{}).name;
+  const std::string value = using_of(statement_, action).value_or(column);
+  return refuse(
+      "SPLIT_STAGE_NEEDED",
+      fmt::format("changes the type of {0}{1} to {2}. Does new code work with the old type? If so, pass --stage "
+                  "post_deploy: the column keeps its type until then, and everything that new code has written is "
+                  "converted like the old values.{3} A column with a new name suits both releases; write this instead, "
+                  "and split it: {4} ADD COLUMN {5} {6}; UPDATE {7} SET {5} = {8}; {4} DROP COLUMN {9};{10}",
+                  described(action), from.empty() ? "" : " from " + from, action.type,
+                  keeps_values ? " If old code works with the new type, pass --stage pre_deploy." : "", alter, other,
+                  type, table_of(action), value, column,
+                  from.empty() ? " The old type is unknown; with --database, split can recognise a wider type." : ""));
+}
+
 Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = schema_.column(action.object, action.part);
   const TypeWork work = type_work(schema_, action, utc_);
@@ -144,12 +172,17 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   const std::string changes = "changes the type of " + described(action);
   const std::string column = sql_name(action.part);
   const std::string value = using_of(statement_, action).value_or(column);
+  const Result<Stage> stage = stage_of_swap(action);
+  const bool late = stage == Stage::kPostDeploy;
+  // An earlier SET NOT NULL of this migration waits for the deployment.
+  const KnownColumn* initial = initial_.column(action.object, action.part);
+  const bool is_not_null = known != nullptr && known->not_null && (late || initial == nullptr || initial->not_null);
   const Preconditions preconditions{.recipe = Preconditions::Recipe::kConvert,
                                     .table = action.object,
                                     .table_sql = table_of(action),
                                     .column = action.part,
                                     .conversion = analyze_conversion(schema_, action.object, value, action.type),
-                                    .not_null = known != nullptr && known->not_null};
+                                    .not_null = is_not_null};
   auto guard = guard_for(preconditions, changes,
                          "Remove that in an earlier release and restore it afterwards, or apply the statement unsplit "
                          "during a maintenance window. For a key, add a new column, fill it, build a unique index "
@@ -165,6 +198,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
             (known == nullptr ? "; if it already does, pass --database so that the column's type is known" : ""));
   }
   if (schema_.is_constrained_domain(action.type)) return refuse_domain(changes, action.type);
+  if (!stage) return std::unexpected(stage.error());  // last, because no answer overcomes the refusals above
 
   const std::string copy = made_name({action.part, "syzygy_new"});
   Bridge bridge = bridge_for(action, action.part, copy, type->name + type->collation);
@@ -185,12 +219,10 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   const auto sets_not_null = [&](const Action& other) {
     return other.kind == ActionKind::kSetNotNull && other.part == action.part;
   };
-  const bool rows_change = any_later(action.object, [](const Action& later) {
-    return later.kind == ActionKind::kUpdate || later.kind == ActionKind::kDelete;
-  });
-  const bool not_null = preconditions.not_null || std::ranges::any_of(analysis_->actions, sets_not_null) ||
-                        (!rows_change && any_later(action.object, sets_not_null));
-  if (not_null) swapped_not_null_.insert(apart_key(action.object, action.part));
+  const bool becomes_not_null = std::ranges::any_of(analysis_->actions, sets_not_null) ||
+                                (!changes_rows_later(action.object) && is_required_later(action.object, action.part));
+  const bool not_null = preconditions.not_null || (late && becomes_not_null);
+  if (not_null) proved_not_null_.insert(apart_key(action.object, action.part));
   const Validation verification = bridge.verification(not_null ? bridge.column + " IS NOT NULL" : "");
 
   const std::string alter = "ALTER TABLE " + bridge.table;
@@ -207,7 +239,7 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   swap =
       guarded_block(drop_guard_sql(preconditions, action.part, constraint_name(action, action.part, "verify")), swap);
 
-  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, std::move(swap));
+  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, std::move(swap), *stage);
   Piece& last = pieces.back();
   last.swaps = true;
   last.acts_as = analysis_of(action);
@@ -220,11 +252,14 @@ Rewriter::Treated Rewriter::change_type(const Action& action, const ClassifiedAc
   reads.columns = preconditions.conversion.columns;
   if (reads.columns != std::vector{action.part}) last.acts_as.value().actions.push_back(reads);
   pieces[kBackfillPiece].acts_as.value().actions.push_back(std::move(reads));
-  notes_.push_back(place_ + ": " + described(action) +
-                   " becomes the last column of the table, and keeps its old type until the post-deploy migrations");
+  notes_.push_back(
+      place_ + ": " + described(action) + " becomes the last column of the table, and " +
+      (late ? "keeps its old type until the post-deploy migrations"
+            : "gets its new type before the deployment. Old code may notice that in functions that take "
+              "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
   notes_.push_back(place_ + ": prepared statements that return " + described(action) +
-                   " fail after the swap, and a prepared SELECT * after each stage (\"cached plan must not change "
-                   "result type\"); reconnect the application then, unless its driver prepares them again");
+                   " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
+                   "change result type\"); reconnect the application then, unless its driver prepares them again");
   return pieces;
 }
 

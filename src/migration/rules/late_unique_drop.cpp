@@ -3,6 +3,7 @@
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/table_indexes.h"
 
 namespace syzygy {
 namespace {
@@ -31,15 +32,10 @@ bool has_key_as_strict(const Schema& schema, const KnownTable& table, const Know
   for (const auto& [name, constraint] : table.constraints) {
     if (is_unique_key(constraint) && is_subset(constraint.columns)) return true;
   }
-  for (const auto& [column, indexes] : table.indexed) {
-    for (const std::string& key : indexes.keys) {
-      const KnownIndex* index = schema.index({ObjectKind::kIndex, table.name.schema, key.substr(key.find('\n') + 1)});
-      if (index == nullptr || !index->unique || !is_subset(index->columns)) continue;
-      if (index->computed_from.empty()) return true;
-      if (index->computed_from == dropped.computed_from && index->check == dropped.check) return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(indexes_of(schema, table), [&](const KnownIndex* index) {
+    const bool same_rows = index->computed_from == dropped.computed_from && index->check == dropped.check;
+    return index->unique && is_subset(index->columns) && (index->computed_from.empty() || same_rows);
+  });
 }
 
 bool allows_new_duplicates(const Schema& after, const KnownIndex& dropped) {

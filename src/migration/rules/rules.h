@@ -34,6 +34,7 @@ extern const Rule kSetNotNull;
 extern const Rule kViewLosesGrants;
 extern const Rule kDropNotNullColumn;
 extern const Rule kLateAddition;
+extern const Rule kLateCheckDrop;
 extern const Rule kLateSwap;
 extern const Rule kLateTypeChange;
 extern const Rule kLateUniqueDrop;

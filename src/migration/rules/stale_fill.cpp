@@ -1,3 +1,5 @@
+#include "migration/rules/stale_fill.h"
+
 #include <algorithm>
 
 #include "migration/rules/messages.h"
@@ -7,15 +9,6 @@
 
 namespace syzygy {
 namespace {
-
-// Whether the UPDATE's result depends on what the application has written. A key that selects one row does not count.
-bool depends_on_existing_data(const Action& update, const Schema& schema) {
-  const bool by_key = schema.finds_one(update.object, update.found_by);
-  return std::ranges::any_of(update.computed_from, [&](const std::string& column) {
-    if (by_key && std::ranges::count(update.found_by, column) > 0) return false;
-    return schema.use_of_column(update.object, column) == Use::kInUse;
-  });
-}
 
 // Whether the migration defines a trigger function that sets the column.
 bool is_kept_current(const ObjectName& table, const std::string& column, const Subject& subject) {
@@ -31,7 +24,7 @@ bool is_kept_current(const ObjectName& table, const std::string& column, const S
 }
 
 void check_stale_fill(const Action& action, const Subject& subject, Report& report) {
-  if (action.kind != ActionKind::kUpdate || !depends_on_existing_data(action, subject.schema)) return;
+  if (action.kind != ActionKind::kUpdate || !fills_from_existing_data(action, subject.schema)) return;
   for (const std::string& column : action.columns) {
     if (subject.schema.use_of_column(action.object, column) == Use::kInUse) continue;
     if (is_kept_current(action.object, column, subject)) continue;
@@ -44,6 +37,14 @@ void check_stale_fill(const Action& action, const Subject& subject, Report& repo
 }
 
 }  // namespace
+
+bool fills_from_existing_data(const Action& update, const Schema& schema) {
+  const bool by_key = schema.finds_one(update.object, update.found_by);
+  return std::ranges::any_of(update.computed_from, [&](const std::string& column) {
+    if (by_key && std::ranges::count(update.found_by, column) > 0) return false;
+    return schema.use_of_column(update.object, column) == Use::kInUse;
+  });
+}
 
 const Rule kStaleFill{
     .id = "stale-fill",

@@ -73,6 +73,9 @@ constexpr auto kHazards = std::to_array<Hazard>({
     {.rule = &kLateUniqueDrop,
      .question = "Does new code work while it is still enforced?",
      .instead = "drop it in an earlier release than the code that writes duplicates"},
+    {.rule = &kLateCheckDrop,
+     .question = "Does new code work while it is still enforced?",
+     .instead = "first replace it with a CHECK that accepts the values of both releases"},
     {.rule = &kStaleFill, .question = "May those writes be missed?", .split_flags = ""},
     {.rule = &kStaleCopy,
      .question = "May those writes be missed?",
@@ -156,6 +159,8 @@ std::optional<Objection> objection_to(const Finding& finding, const StageDecisio
   // The recipes that have an alternative need PostgreSQL.
   objection.split_has_recipe = hazard.split_flags && (dialect == Dialect::kPostgres || hazard.instead.empty());
   objection.staged_by_author = waiver == Waiver::kAuthorsStage;
+  objection.alternative = hazard.instead;
+  objection.stage = decision.stage;
   objection.fix = fix_for(objection, hazard, decision);
   return objection;
 }

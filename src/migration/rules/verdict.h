@@ -29,10 +29,12 @@ struct Objection {
   StepId id;
   std::string file;
   Place place;
-  std::string statement;  // its beginning, on one line; empty if the objection is about the whole file
-  std::string problem;    // "renames column name of table users to title: old code uses only the old name, ..."
-  std::string question;   // of kNeedsDecision: "Does new code work with the old type?"
-  std::string fix;        // what to run or write, as sentences without the last full stop
+  std::string statement;         // its beginning, on one line; empty if the objection is about the whole file
+  std::string problem;           // "renames column name of table users to title: old code uses only the old name, ..."
+  std::string question;          // of kNeedsDecision: "Does new code work with the old type?"
+  std::string fix;               // what to run or write, as sentences without the last full stop
+  std::string_view alternative;  // the part of `fix` that changes the migration by hand; may be empty
+  Stage stage = Stage::kPreDeploy;  // of the migration, if it has one
   bool split_has_recipe = false;
   // The author chose the migration's stage. That answers a question, so only a break can have it set.
   bool staged_by_author = false;

@@ -14,7 +14,7 @@
 namespace syzygy {
 
 struct LaidFile {
-  std::string name;  // within the directory: "0008_drop_email_post_deploy.sql"
+  std::string name;  // within the directory: "0008_drop_users_email.sql"
   std::string bytes;
   bool replaces = false;
   std::string was;  // the previous contents

@@ -1,14 +1,24 @@
-"""Differential test of `syzygy split`.
+"""Tests the contract between two releases on generated migrations.
 
-The rule under test: after all files of a split have run, with the application writing in between, the schema, privileges and rows
-equal what the same writes followed by the original migration produce. The only exceptions are column order and the values of
-volatile defaults. Otherwise `split` refuses, or the migration stops before anything is lost.
+Old code is any statement that names its columns and works on the schema before the migration, and new code is any that works on the
+schema after it. If `syzygy check` accepts a release, split or not, and the author gave no waiver:
 
-Each case runs on two databases: the *subject* gets the generated files, the *reference* gets the original migration.
+- old code works, with the same effect, at every commit of the pre-deploy stage;
+- new code works, with the same effect, after that stage and at every commit of the post-deploy stage;
+- in the end, what old code wrote has been migrated once, what new code wrote is as it wrote it, and the schema is the original's.
 
-    datatypes, tables, changes, writes   generate a case from a seed (cases)
-    servers, migrations                  run PostgreSQL, `syzygy split` and the generated files
-    snapshot, compare                    read and compare the two databases
-    trial                                runs one case and gives the verdict
-    batch, report, __main__              many cases, their summary, and the command line
+A migration may also stop, if the previous release can still run and nothing is lost.
+
+The *subject* database gets the release. Each application's statements also run on a *reference* that has only its schema. The original
+migration carries old code's writes from the old reference to the new one, so no expectation comes from `split`.
+
+    datatypes, tables, changes, cases    generate a case from a seed
+    schemas, values, application         generate an application from a schema
+    workspace, pipeline                  run `split` and `check`
+    servers, migrations                  run PostgreSQL and the release's files
+    snapshot, compare, locks             read, compare and watch the databases
+    expected, exemptions                 the contract: the rows that it requires, and all its exceptions
+    traffic, trial                       run the applications, and take one case through its release
+    batch, results, floors, report       run many cases, and judge and summarize them
+    history                              the same test for a project's own migrations
 """

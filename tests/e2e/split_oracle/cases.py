@@ -6,9 +6,13 @@ from random import Random
 
 from .changes import Change, generate_change
 from .datatypes import DEFINITIONS
-from .tables import OWNER, generate_table
+from .tables import APPLICATION, OWNER, PARENTS, UNRELATED, generate_table
 
-_PARENTS = ["CREATE TABLE parents (id int PRIMARY KEY)", "INSERT INTO parents VALUES (1), (2), (3)"]
+_PARENTS = [
+    f"CREATE TABLE {PARENTS} (id int PRIMARY KEY)",
+    f"INSERT INTO {PARENTS} VALUES (1), (2), (3)",
+    f"GRANT SELECT, DELETE ON {PARENTS} TO {APPLICATION}",
+]
 
 
 @dataclass(frozen=True)
@@ -26,10 +30,13 @@ class Case:
     number: int
     setup: str  # migration 0001
     change: Change  # migration 0002
+    next_release: str  # a migration that arrives while the post-deploy stage waits; may be empty
     migrator: Migrator
+    tries_unsplit: bool  # `split` runs only if `check` rejects the migration
     split_with_database: bool
     through_migrate: bool  # otherwise the files run statement by statement, as in another tool
     stage: str  # the answer if `split` asks for --stage
+    volunteers_stage: bool  # --stage post_deploy is given without a question
 
 
 def generate_case(seed: int, number: int) -> Case:
@@ -38,12 +45,31 @@ def generate_case(seed: int, number: int) -> Case:
     change = generate_change(rng, table)
     text = "\n".join([*table.statements, change.sql])
     prelude = [definition for name, definition in DEFINITIONS.items() if re.search(rf"\b{name}\b", text)]
-    if "REFERENCES" in text:
+    if PARENTS in text:
         prelude += _PARENTS
     migrator = Migrator(
         OWNER if rng.random() < 0.75 else "postgres",
         "UTC" if rng.random() < 0.75 else "Europe/Berlin",
         "ISO, MDY" if rng.random() < 0.9 else "SQL, DMY",
     )
-    setup = "".join(f"{statement};\n" for statement in prelude + table.statements)
-    return Case(seed, number, setup, change, migrator, rng.random() < 0.5, rng.random() < 0.06, rng.choice(("pre_deploy", "post_deploy")))
+    next_release = ""
+    if rng.random() < 0.4:
+        # The author's CASCADE may reach anything on the table, so later changes of that table wait for it.
+        same_table = rng.random() < 0.6 and "positional_function" not in table.features and "CASCADE" not in change.sql
+        prelude += [] if same_table else [f"CREATE TABLE {UNRELATED} (id int)"]
+        next_release = (
+            f"ALTER TABLE {table.beside(change.new_table_name or table.name) if same_table else UNRELATED} ADD COLUMN motto text;\n"
+        )
+    return Case(
+        seed,
+        number,
+        "".join(f"{statement};\n" for statement in prelude + table.statements),
+        change,
+        next_release,
+        migrator,
+        tries_unsplit=rng.random() < 0.3,
+        split_with_database=rng.random() < 0.4,
+        through_migrate=rng.random() < 0.1,
+        stage=rng.choice(("pre_deploy", "post_deploy")),
+        volunteers_stage=any(edit.widens for edit in change.edits) and rng.random() < 0.15,
+    )

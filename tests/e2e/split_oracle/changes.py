@@ -1,6 +1,6 @@
 """Generates the migration that is split: one or more edits of the table."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from random import Random
 
@@ -8,7 +8,33 @@ from .datatypes import INTEGER, TYPES
 from .tables import Column, Table, quote
 
 # What `split` must accept on an ordinary table.
-_EVERYDAY = ("type_widen", "rename_column", "add_volatile", "add_fill_constant", "set_not_null", "add_check", "drop_column")
+_EVERYDAY = (
+    "type_widen",
+    "rename_column",
+    "add_volatile",
+    "add_fill_constant",
+    "add_fill_from_column",
+    "set_not_null",
+    "add_check",
+    "drop_column",
+)
+
+
+@dataclass(frozen=True)
+class Fill:
+    """A new column that is computed from integer columns of its row."""
+
+    column: str
+    inputs: tuple[str, ...]
+    dropped: tuple[str, ...] = ()  # the inputs that the migration drops
+
+    @property
+    def sql(self) -> str:
+        return " + ".join(f"{quote(name)} * {10**power}::bigint" for power, name in enumerate(self.inputs, 1))
+
+    def value(self, row: Mapping[str, str | None]) -> str | None:
+        numbers = [int(text) for name in self.inputs if (text := row.get(name)) is not None]
+        return str(sum(n * 10**power for power, n in enumerate(numbers, 1))) if len(numbers) == len(self.inputs) else None
 
 
 @dataclass
@@ -20,13 +46,17 @@ class Edit:
     statements: list[str] = field(default_factory=list)  # follow that ALTER TABLE
     columns: list[Column] = field(default_factory=list)  # existing columns that it changes or constrains
     retyped: str = ""
-    dropped: str = ""
+    widens: bool = False  # `retyped` keeps its values and their meaning
+    extended: str = ""  # column whose enum gets a value
     renamed: tuple[str, str] | None = None
     new_table_name: str = ""
     volatile: dict[str, bool] = field(default_factory=dict)  # column with unpredictable values -> whether they are distinct
     new_default: str = ""  # column whose default changes, so an INSERT that omits it depends on the moment
     needs_new_code: bool = False  # once the post-deploy half has begun, old code can neither insert nor write `columns`
-    updates_rows: bool = False
+    filled: str = ""  # new column whose existing rows get another value than new rows
+    fill: Fill | None = None  # how, if it is from the row's own columns
+    optional_constant: bool = False  # `filled` gets a constant, but stays nullable and without a default
+    cleaned: str = ""  # existing column whose NULLs an UPDATE replaces
     default_flag: tuple[str, str] | None = None  # the column definition without a default, and the value for --default
 
 
@@ -44,7 +74,7 @@ class Change:
     def is_everyday(self) -> bool:
         columns = self.edits[0].columns
         troubled = any(c.has_dependents or c.has_outliers or (c.has_nulls and self.kind == "set_not_null") for c in columns)
-        unusual = any(column.type.sql == "required" for column in columns)
+        unusual = any(column.type.sql in ("required", "positive") for column in columns)
         return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual)
 
     @property
@@ -58,6 +88,22 @@ class Change:
     @property
     def needs_new_code(self) -> bool:
         return any(edit.needs_new_code for edit in self.edits)
+
+    @property
+    def updates_rows(self) -> bool:
+        return any(statement.startswith("UPDATE") for edit in self.edits for statement in edit.statements)
+
+    @property
+    def changes_shape(self) -> bool:
+        return "ADD COLUMN" in self.sql or "DROP COLUMN" in self.sql
+
+    @property
+    def volatile(self) -> dict[str, bool]:
+        return {name: distinct for edit in self.edits for name, distinct in edit.volatile.items()}
+
+    @property
+    def fills(self) -> list[Fill]:
+        return [edit.fill for edit in self.edits if edit.fill]
 
     def with_default(self) -> str:
         """What the migration means when `split` is given --default: existing rows get that value, and no default remains."""
@@ -103,15 +149,17 @@ def _any_column(rng: Random, table: Table) -> Column:
 
 def _retype(rng: Random, table: Table) -> Edit:
     if rng.random() < 0.02:
-        return Edit("type_key", ["ALTER COLUMN id TYPE bigint"], retyped="id")
+        return Edit("type_key", ["ALTER COLUMN id TYPE bigint"], retyped="id", widens=True)
     column = _any_column(rng, table)
     conversion = rng.choice(column.type.conversions)
     alter = f"ALTER COLUMN {column.sql}"
     using = f" USING {conversion.using.format(c=column.sql)}" if conversion.using else ""
     subcommand = f"{alter} {rng.choice(('TYPE', 'TYPE', 'SET DATA TYPE'))} {conversion.target}{using}"
-    edit = Edit(conversion.kind, [subcommand], columns=[column], retyped=column.name)
+    edit = Edit(conversion.kind, [subcommand], columns=[column], retyped=column.name, widens=conversion.kind == "type_widen")
     if conversion.kind == "type_volatile":
         edit.volatile[column.name] = False
+    if column.type.sql == "required" and not column.default:  # it loses the domain's
+        edit.new_default = column.name
     variant = rng.random()
     if column.default and variant < 0.3:
         edit.kind, edit.new_default = "type_and_default", column.name
@@ -130,7 +178,7 @@ def _merge_columns(rng: Random, table: Table) -> Edit | None:
         return None
     subcommands = [f"ALTER COLUMN {kept.sql} TYPE int USING num_nulls({kept.sql}, {dropped.sql})"]
     drop = f"ALTER TABLE {table.sql} DROP COLUMN {dropped.sql}"
-    return Edit("type_then_drop_source", subcommands, [drop], [kept, dropped], retyped=kept.name, dropped=dropped.name)
+    return Edit("type_then_drop_source", subcommands, [drop], [kept, dropped], retyped=kept.name)
 
 
 def _rename_column(rng: Random, table: Table) -> Edit:
@@ -149,7 +197,9 @@ def _add_constant(rng: Random, table: Table) -> Edit:
     datatype = rng.choice(TYPES)
     add = f"ADD COLUMN added {datatype.sql} DEFAULT {rng.choice(datatype.values)}{rng.choice(('', ' NOT NULL'))}"
     if rng.random() < 0.4:
-        return Edit("add_then_drop_default", [add], [f"ALTER TABLE {table.sql} ALTER COLUMN added DROP DEFAULT"], needs_new_code=True)
+        drop = f"ALTER TABLE {table.sql} ALTER COLUMN added DROP DEFAULT"
+        filled = "" if "NOT NULL" in add else "added"
+        return Edit("add_then_drop_default", [add], [drop], needs_new_code=True, filled=filled, optional_constant=bool(filled))
     return Edit("add_constant", [add])
 
 
@@ -189,22 +239,92 @@ def _add_constrained(rng: Random, table: Table) -> Edit:
     return Edit("add_constrained", subcommands)
 
 
+def _fill_statements(rng: Random, table: Table, value: str, not_null: bool) -> list[str]:
+    update = f"UPDATE {table.sql} SET filled = {value}{rng.choice(('', ' WHERE filled IS NULL'))}"
+    return [update, f"ALTER TABLE {table.sql} ALTER COLUMN filled SET NOT NULL"] if not_null else [update]
+
+
 def _add_and_fill(rng: Random, table: Table) -> Edit:
-    kind, value, columns = rng.choice((("add_fill_constant", "9", []), ("add_fill_from_column", "qty * 10", [table.column("qty")])))
-    statements = [
-        f"UPDATE {table.sql} SET filled = {value}{rng.choice(('', ' WHERE filled IS NULL', ' WHERE filled IS NULL'))}",
-        f"ALTER TABLE {table.sql} ALTER COLUMN filled SET NOT NULL",
-    ]
-    return Edit(kind, ["ADD COLUMN filled int"], statements, columns, needs_new_code=True, updates_rows=True)
+    """Every variant fills the same column, so that a change has at most one of them."""
+    variants = {_fill_with_constant: 3, _fill_from_column: 3, _fill_over_default: 1, _fill_irregularly: 1, _move_columns: 4}
+    variant = rng.choices(list(variants), list(variants.values()))[0]
+    edit = variant(rng, table)
+    edit.filled, edit.needs_new_code = "filled", True
+    return edit
+
+
+def _fill_with_constant(rng: Random, table: Table) -> Edit:
+    if rng.random() < 0.5:
+        return Edit("add_fill_constant", ["ADD COLUMN filled int"], _fill_statements(rng, table, "9", not_null=True))
+    datatype, value, volatile = rng.choice((("int", "9", {}), ("timestamptz", "now()", {"filled": False})))
+    index = [f"CREATE INDEX by_filled ON {table.sql} (filled)"] * (rng.random() < 0.6)
+    statements = _fill_statements(rng, table, value, not_null=False) + index
+    return Edit("add_fill_existing_rows", [f"ADD COLUMN filled {datatype}"], statements, volatile=volatile, optional_constant=True)
+
+
+def _fill_from_column(rng: Random, table: Table) -> Edit:
+    fill, not_null = Fill("filled", ("qty",)), rng.random() < 0.6
+    statements = _fill_statements(rng, table, fill.sql, not_null)
+    kind = "add_fill_from_column" if not_null else "add_fill_nullable"
+    return Edit(kind, ["ADD COLUMN filled bigint"], statements, [table.column("qty")], fill=fill)
+
+
+def _fill_over_default(rng: Random, table: Table) -> Edit:
+    fill = Fill("filled", ("qty",))
+    update = f"UPDATE {table.sql} SET filled = {fill.sql}"
+    return Edit("add_fill_over_default", ["ADD COLUMN filled bigint NOT NULL DEFAULT 0"], [update], [table.column("qty")], fill=fill)
+
+
+def _fill_irregularly(rng: Random, table: Table) -> Edit:
+    value = rng.choice(
+        ("qty WHERE qty > 1", "(SELECT min(p.id) FROM parents AS p WHERE p.id >= qty)", "p.id FROM parents AS p WHERE p.id = qty")
+    )
+    return Edit("add_fill_irregular", ["ADD COLUMN filled int"], [f"UPDATE {table.sql} SET filled = {value}"], [table.column("qty")])
+
+
+def _move_columns(rng: Random, table: Table) -> Edit:
+    candidates = [column for column in (*table.data, table.column("parent_id")) if column.type.sql == "int" and not column.in_trigger]
+    inputs = rng.sample(candidates, min(len(candidates), rng.randint(1, 2)))
+    names = tuple(column.name for column in inputs)
+    fill = Fill("filled", names, dropped=names)
+    drops = [f"ALTER TABLE {table.sql} DROP COLUMN {column.sql}" for column in inputs]
+    return Edit(
+        "add_fill_then_drop", ["ADD COLUMN filled bigint"], _fill_statements(rng, table, fill.sql, False) + drops, inputs, fill=fill
+    )
+
+
+def _set_default(rng: Random, table: Table) -> Edit:
+    column = rng.choice(table.data)
+    action = "DROP DEFAULT" if column.default and rng.random() < 0.5 else f"SET DEFAULT {rng.choice(column.type.values)}"
+    return Edit("change_default", [f"ALTER COLUMN {column.sql} {action}"], columns=[column], new_default=column.name)
+
+
+def _drop_not_null(rng: Random, table: Table) -> Edit | None:
+    column = rng.choice(table.data)
+    return Edit("drop_not_null", [f"ALTER COLUMN {column.sql} DROP NOT NULL"], columns=[column]) if column.not_null else None
+
+
+def _add_enum_value(rng: Random, table: Table) -> Edit | None:
+    column = next((column for column in table.data if column.type.sql == "level"), None)
+    return column and Edit("add_enum_value", statements=["ALTER TYPE level ADD VALUE 'extreme'"], columns=[column], extended=column.name)
+
+
+def _validate_and_drop(rng: Random, table: Table) -> Edit | None:
+    """The validation fails if the column has a NULL."""
+    required, dropped = rng.sample(table.data, 2)
+    if dropped.in_trigger:
+        return None
+    subcommands = rng.sample([f"ALTER COLUMN {required.sql} SET NOT NULL", f"DROP COLUMN {dropped.sql}"], 2)
+    return Edit("validate_and_drop", subcommands[:1], [f"ALTER TABLE {table.sql} {subcommands[1]}"], [required, dropped])
 
 
 def _set_not_null(rng: Random, table: Table) -> Edit:
-    column = rng.choice(table.data)
+    column = rng.choice([column for column in table.data if not column.not_null] * 4 + table.data)
     subcommand = f"ALTER COLUMN {column.sql} SET NOT NULL"
     if column.has_nulls and rng.random() < 0.6:
         fill = f"UPDATE {table.sql} SET {column.sql} = {column.type.values[0]} WHERE {column.sql} IS NULL"
         statements = [fill, f"ALTER TABLE {table.sql} {subcommand}"]
-        return Edit("fill_then_not_null", [], statements, [column], needs_new_code=True, updates_rows=True)
+        return Edit("fill_then_not_null", [], statements, [column], needs_new_code=True, cleaned=column.name)
     return Edit("set_not_null", [subcommand], columns=[column])
 
 
@@ -212,11 +332,12 @@ def _drop_column(rng: Random, table: Table) -> Edit | None:
     column = _any_column(rng, table)
     if column.in_trigger:  # PostgreSQL allows it, and the trigger then fails
         return None
-    drop = f"DROP COLUMN {rng.choice(('', '', 'IF EXISTS '))}{column.sql}{rng.choice(('', '', '', ' CASCADE'))}"
+    cascade = "" if "row_security" in table.features else " CASCADE"  # a policy applies to both releases until it is dropped
+    drop = f"DROP COLUMN {rng.choice(('', '', 'IF EXISTS '))}{column.sql}{rng.choice(('', '', '', cascade))}"
     if rng.random() < 0.1:
         add = f"ADD COLUMN {column.sql} int"
-        return Edit("replace_column", [drop, add], columns=[column], retyped=column.name, dropped=column.name)
-    return Edit("drop_column", [drop], columns=[column], dropped=column.name)
+        return Edit("replace_column", [drop, add], columns=[column], retyped=column.name)
+    return Edit("drop_column", [drop], columns=[column])
 
 
 def _add_check(rng: Random, table: Table) -> Edit:
@@ -240,6 +361,20 @@ def _add_unique(rng: Random, table: Table) -> Edit:
     return Edit("add_unique", [f"ADD {rng.choice(('', 'CONSTRAINT no_duplicates '))}UNIQUE ({key}){options}"], columns=[column])
 
 
+def _add_primary_key(rng: Random, table: Table) -> Edit | None:
+    return None if table.key else Edit("add_primary_key", [f"ADD PRIMARY KEY (id{', region' * table.partitioned})"])
+
+
+def _drop_constraint(rng: Random, table: Table) -> Edit | None:
+    constraints = dict(table.checks)
+    if table.has_foreign_key:
+        constraints["to_parent"] = table.column("parent_id")
+    if "unique_key" in table.features:
+        constraints["one_code"] = table.column("code")
+    name = rng.choice(sorted(constraints) or [""])
+    return Edit("drop_constraint", [f"DROP CONSTRAINT {name}"], columns=[constraints[name]]) if name else None
+
+
 def _create_index(rng: Random, table: Table) -> Edit:
     name = rng.choice(("", "lookup ", "IF NOT EXISTS lookup "))
     shape = rng.choice(("(qty)", "(qty DESC, id)", "((qty + 1))", "(id) WHERE qty > 1"))
@@ -259,7 +394,8 @@ def _drop_index(rng: Random, table: Table) -> Edit | None:
 def _replace_constraint(rng: Random, table: Table) -> Edit | None:
     options = [(name, f"CHECK ({(c.type.strict_check or c.type.check).format(c=c.sql)})", c) for name, c in table.checks.items()]
     if table.has_foreign_key:
-        options.append(("to_parent", "FOREIGN KEY (parent_id) REFERENCES parents (id) ON DELETE RESTRICT", table.column("parent_id")))
+        action = rng.choice(("RESTRICT", "SET NULL"))
+        options.append(("to_parent", f"FOREIGN KEY (parent_id) REFERENCES parents (id) ON DELETE {action}", table.column("parent_id")))
     if "unique_key" in table.features:
         options.append(("one_code", f"UNIQUE (code, {table.key or 'region' * table.partitioned or 'id'})", table.column("code")))
     if not options:
@@ -286,14 +422,14 @@ def _conditional(rng: Random, table: Table) -> Edit:
     options += [Edit("if_not_exists", statements=[f"CREATE INDEX IF NOT EXISTS {name} ON {table.sql} (qty)"]) for name in table.indexes]
     if column.type is INTEGER:
         statement = f"ALTER TABLE IF EXISTS {table.sql} ALTER COLUMN {column.sql} TYPE bigint"
-        options.append(Edit("if_exists", statements=[statement], columns=[column], retyped=column.name))
+        options.append(Edit("if_exists", statements=[statement], columns=[column], retyped=column.name, widens=True))
     return rng.choice(options)
 
 
 _ON_MISSING_TABLE = ("ALTER COLUMN a SET NOT NULL", "ALTER COLUMN a TYPE bigint", "DROP COLUMN a", "ADD CHECK (a > 0)")
 
 _WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
-    _retype: 40,
+    _retype: 32,
     _merge_columns: 1,
     _rename_column: 13,
     _rename_table: 3,
@@ -301,12 +437,18 @@ _WEIGHTS: dict[Callable[[Random, Table], Edit | None], int] = {
     _add_volatile: 6,
     _add_required: 2,
     _add_constrained: 4,
-    _add_and_fill: 4,
+    _add_and_fill: 14,
+    _set_default: 2,
+    _drop_not_null: 3,
+    _add_enum_value: 8,
+    _validate_and_drop: 3,
     _set_not_null: 5,
     _drop_column: 5,
     _add_check: 3,
     _add_foreign_key: 2,
     _add_unique: 3,
+    _add_primary_key: 6,
+    _drop_constraint: 4,
     _create_index: 2,
     _drop_index: 4,
     _replace_constraint: 7,

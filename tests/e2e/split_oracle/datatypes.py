@@ -27,6 +27,7 @@ def _quoted(*values: str) -> tuple[str, ...]:
 
 
 def _widen(target: str) -> Conversion:
+    """Integer to wider integer, or numeric to wider numeric."""
     return Conversion("type_widen", target)
 
 
@@ -66,8 +67,8 @@ INTEGER = DataType(
     "int",
     ("0", "1", "7", "42", "1200"),
     (
-        *[_widen("bigint")] * 4,
-        _widen("numeric(14,2)"),
+        *[_widen("bigint")] * 8,
+        _cast("numeric(14,2)"),
         _cast("double precision"),
         _cast("text"),
         _narrow("smallint"),
@@ -130,15 +131,17 @@ TYPES = (
     _text("text", _quoted("low", "high"), _quoted("unknown level"), _using("level")),
     _text("text", _quoted("2024-01-02", "03/04/2024"), _quoted("not any date"), _session("date", "{c}::date")),
     DataType("smallint", ("1", "2", "300"), (_widen("int"), _widen("bigint")), check="{c} > 0"),
-    DataType("bigint", ("1", "5", "99"), (_narrow("int"), _widen("numeric")), ("5000000000",), "{c} > 0", "{c} < 100"),
+    DataType("bigint", ("1", "5", "99"), (_narrow("int"), _cast("numeric")), ("5000000000",), "{c} > 0", "{c} < 100"),
     DataType(
         "numeric(10,3)",
         ("1.005", "2.5", "0", "99.994"),
-        (_cast("numeric(12,2)"), _cast("numeric(14,3)"), _narrow("numeric(4,2)"), _cast("int"), _using("bigint", "{c} * 100")),
+        (_cast("numeric(12,2)"), _widen("numeric(14,3)"), _narrow("numeric(4,2)"), _cast("int"), _using("bigint", "{c} * 100")),
         ("12345.678",),
         "{c} >= 0",
         "{c} < 100",
     ),
+    *[DataType("numeric(10,2)", ("1.25", "19.99", "0"), (_widen("numeric(14,6)"), _widen("numeric(14,6)"), _using("bigint", "{c} * 100")))]
+    * 2,
     DataType("numeric", ("1.0", "1.00", "1", "2.345"), (_cast("numeric(8,2)"), _cast("real"), _cast("text")), ("'NaN'",)),
     DataType(
         "double precision",
@@ -146,11 +149,11 @@ TYPES = (
         (_narrow("real"), _cast("numeric(10,4)"), _cast("int"), _session("text")),
         _quoted("1e300", "NaN"),
     ),
-    DataType("real", _quoted("0.1", "1.5", "3.1415927"), (_widen("double precision"), _cast("numeric"))),
+    DataType("real", _quoted("0.1", "1.5", "3.1415927"), (_cast("double precision"), _cast("numeric"))),
     DataType("boolean", ("true", "false"), (_using("int"), _cast("text"), _fill("int", "CASE WHEN {c} THEN 1 ELSE 0 END"))),
     DataType("json", _JSON, (_cast("jsonb"), _using("jsonb"), _cast("text")), indexable=False, toastable=True),
     DataType("jsonb", _JSON, (_cast("json"), _using("text", "{c} ->> 'a'"), _fill("jsonb", "coalesce({c}, '[]')")), toastable=True),
-    DataType("int[]", _quoted("{}", "{1,2}", "{NULL,3}", "[0:1]={1,2}"), (_widen("bigint[]"), _using("int", "{c}[1]")), toastable=True),
+    DataType("int[]", _quoted("{}", "{1,2}", "{NULL,3}", "[0:1]={1,2}"), (_cast("bigint[]"), _using("int", "{c}[1]")), toastable=True),
     DataType("text[]", _quoted("{}", "{a,b}"), (_narrow("varchar(3)[]"), _using("jsonb", "to_jsonb({c})")), _quoted("{abcdef}")),
     DataType(
         "timestamp",

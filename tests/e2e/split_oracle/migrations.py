@@ -1,19 +1,21 @@
-"""Runs `syzygy split`, and applies the files that it generates."""
+"""Applies migration files to the subject: statement by statement, or with `syzygy migrate`."""
 
-import os
 import re
+from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass
 
 import psycopg
 
-from ..support.site import Ended, syzygy
-from .cases import Case
-from .servers import Database, Servers, server_error
+from .cases import Case, Migrator
+from .locks import LockMeter
+from .servers import Database, Servers, is_idle, server_error
+from .snapshot import query
+from .workspace import Files
 
-SETUP_FILE, CHANGE_FILE = "0001_setup.sql", "0002_change.sql"
-REFUSED = 65
 _RAISE, _CHECK_VIOLATION = "P0001", "23514"
 _COMMENT = r"--[^\n]*|/\*.*?\*/"
+_NEEDS_AUTOCOMMIT = re.compile(r"\b(CONCURRENTLY|COMMIT|VACUUM)\b", re.IGNORECASE)
 _TOKEN = re.compile(rf"""{_COMMENT}|\b[eE]'(?:[^'\\]|\\.|'')*'|'[^']*'|"[^"]*"|(\$\w*\$).*?\1|;""", re.DOTALL)
 
 
@@ -28,43 +30,55 @@ class Failure:
 class File:
     name: str
     text: str
-
-    @property
-    def is_post_deploy(self) -> bool:
-        return bool(re.search(r"^-- syzygy:stage post_deploy", self.text, re.MULTILINE))
+    atomic: bool = True  # False if its format says so in another way than Syzygy's directive
 
     @property
     def in_transaction(self) -> bool:
-        return not re.search(r"^-- syzygy:no-transaction", self.text, re.MULTILINE)
+        return self.atomic and not re.search(r"^-- syzygy:no-transaction", self.text, re.MULTILINE)
 
     def statements(self) -> list[str]:
         ends = [token.end() for token in _TOKEN.finditer(self.text) if token.group() == ";"]
         pieces = (self.text[start:end] for start, end in zip([0, *ends], [*ends, len(self.text)], strict=True))
-        return [piece for piece in pieces if re.sub(_COMMENT, "", piece, flags=re.DOTALL).strip()]
+        return [piece for piece in pieces if _code(piece)]
 
 
-def split(servers: Servers, case: Case, database: Database | None) -> tuple[Ended, list[str]]:
-    """Reruns `split` with each flag that a refusal asks for. Returns the last result and its flags."""
-    flags = ["--bridge-renames"] if case.change.renamed or case.change.new_table_name else []
-    answers = {"--allow-triggers": [], "--stage": [case.stage]}
-    for definition, value in (edit.default_flag for edit in case.change.edits if edit.default_flag):
-        answers["--default"] = [f"{definition.split()[0]}={value}"]
-    source = ["--database", database.url(case.migrator.role)] if database else []
-    while True:
-        ended = syzygy("split", os.path.join(servers.directory, CHANGE_FILE), *source, *flags)
-        asked = [flag for flag in answers if flag in ended.err and flag not in flags]
-        if ended.code != REFUSED or not asked:
-            return ended, flags
-        flags += [asked[0], *answers[asked[0]]]
+def as_one_transaction(file: File) -> str:
+    """Its statements in a form that can be rolled back."""
+    statements = (text for text in file.statements() if not re.match(r"(BEGIN|COMMIT|END|VACUUM)\b", _code(text), re.IGNORECASE))
+    return "".join(re.sub(r"(?i)\bCONCURRENTLY\b", "", text) + "\n;" for text in statements)
 
 
-def run_statements(database: Database, case: Case, file: File) -> Failure | None:
+def _code(statement: str) -> str:
+    return re.sub(_COMMENT, "", statement, flags=re.DOTALL).strip()
+
+
+def _with_transactions(file: File) -> list[str]:
+    """A statement that would commit by itself gets an explicit transaction if it allows one, so that its locks can be seen."""
+    if any(re.match(r"BEGIN\b", _code(statement), re.IGNORECASE) for statement in file.statements()):
+        return file.statements()
+    if file.in_transaction:
+        return ["BEGIN", *file.statements(), "COMMIT"]
+    return [part for text in file.statements() for part in ([text] if _NEEDS_AUTOCOMMIT.search(_code(text)) else ["BEGIN", text, "COMMIT"])]
+
+
+def run_statements(
+    database: Database, migrator: Migrator, file: File, meter: LockMeter | None = None, after_commit: Callable[[], None] = lambda: None
+) -> Failure | None:
     """Like a migration tool that knows nothing of Syzygy: a new session, which stops at the first error."""
-    database.new_session(case.migrator)
-    statements = file.statements()
+    database.new_session(migrator)
+    for statement in _with_transactions(file):
+        if failure := _run_statement(database, statement, meter):
+            return failure
+        if is_idle(database.migrator):
+            after_commit()
+    return None
+
+
+def _run_statement(database: Database, statement: str, meter: LockMeter | None) -> Failure | None:
+    code = _code(statement)
     try:
-        for statement in ["BEGIN", *statements, "COMMIT"] if file.in_transaction else statements:
-            database.migrator.execute(statement)
+        with meter.watching(code) if meter and not is_idle(database.migrator) and not code.startswith("COMMIT") else nullcontext():
+            query(database.migrator, statement)
     except psycopg.Error as error:
         server_error(error)
         database.migrator.rollback()
@@ -73,9 +87,9 @@ def run_statements(database: Database, case: Case, file: File) -> Failure | None
     return None
 
 
-def run_migrate(servers: Servers, case: Case, file: File) -> Failure | None:
+def run_migrate(servers: Servers, case: Case, files: Files, stage: str) -> Failure | None:
     position = servers.log_position()
-    ended = servers.migrate(servers.migrated, case.migrator.role, file.name.split("_")[0])
+    ended = servers.workspace.migrate(files, servers.migrated.url(case.migrator.role), stage)
     if ended.code == 0:
         return None
     # `migrate` does not print the SQLSTATE, so the error that it quotes is looked up in the server's log.
@@ -83,4 +97,4 @@ def run_migrate(servers: Servers, case: Case, file: File) -> Failure | None:
     for state, message in reversed(servers.errors_since(position)):
         if " ".join(message.split()) in output:
             return Failure(state, message, state in (_RAISE, _CHECK_VIOLATION))
-    return Failure("", f"migrate exits {ended.code}: {output.replace(servers.directory, '')}", deliberate=False)
+    return Failure("", f"migrate exits {ended.code}: {output}", deliberate=False)

@@ -1,16 +1,13 @@
 """Reads the schema, privileges and rows of a database, as text and without object ids or column positions."""
 
-from dataclasses import dataclass
-
 import psycopg
-
-from .tables import OTHER_SCHEMA
 
 Row = dict[str, str | None]
 Rows = dict[str, list[Row]]  # by unqualified table name; a parent does not include its children's rows
+Catalog = dict[tuple[str, str], str]  # (aspect, object) -> definition
 
-_SCHEMAS = f"(to_regnamespace('public')::oid, to_regnamespace('{OTHER_SCHEMA}')::oid)"
-_FIRST_USER_OID = 16384  # lets the queries skip the system's objects by index
+_SCHEMAS = "(SELECT oid FROM pg_namespace WHERE nspname <> 'syzygy' AND NOT starts_with(nspname, 'pg_'))"
+FIRST_USER_OID = 16384  # lets the queries skip the system's objects by index
 
 
 def _acl(expression: str) -> str:
@@ -19,7 +16,7 @@ def _acl(expression: str) -> str:
 
 _CATALOG = f"""
 WITH relation AS MATERIALIZED (
-  SELECT *, oid::regclass::text AS name FROM pg_class WHERE oid >= {_FIRST_USER_OID} AND relnamespace IN {_SCHEMAS}
+  SELECT *, oid::regclass::text AS name FROM pg_class WHERE oid >= {FIRST_USER_OID} AND relnamespace IN {_SCHEMAS}
 )
 SELECT aspect, name, value FROM relation, LATERAL (VALUES
     ('relation', concat_ws(' ', relkind, relpersistence, relowner::regrole, reloptions, relreplident, pg_get_expr(relpartbound, oid))),
@@ -29,7 +26,7 @@ SELECT aspect, name, value FROM relation, LATERAL (VALUES
   ) AS property (aspect, value) WHERE relkind NOT IN ('i', 'I') AND value IS NOT NULL
 UNION ALL
 SELECT aspect, name || '.' || attname, value
-  FROM relation JOIN pg_attribute ON attrelid = relation.oid AND attrelid >= {_FIRST_USER_OID} AND attnum > 0 AND NOT attisdropped,
+  FROM relation JOIN pg_attribute ON attrelid = relation.oid AND attrelid >= {FIRST_USER_OID} AND attnum > 0 AND NOT attisdropped,
   LATERAL (VALUES
     ('column', format_type(atttypid, atttypmod)),
     ('collation', nullif(attcollation, 0)::regcollation::text),
@@ -45,10 +42,10 @@ SELECT aspect, name || '.' || attname, value
   ) AS property (aspect, value) WHERE relkind NOT IN ('i', 'I', 'S') AND value IS NOT NULL
 UNION ALL
 SELECT 'constraint', name || '.' || conname, concat_ws(' ', pg_get_constraintdef(c.oid), convalidated, conislocal, coninhcount)
-  FROM relation JOIN pg_constraint AS c ON conrelid = relation.oid AND conrelid >= {_FIRST_USER_OID}
+  FROM relation JOIN pg_constraint AS c ON conrelid = relation.oid AND conrelid >= {FIRST_USER_OID}
 UNION ALL
 SELECT 'index', name, concat_ws(' ', pg_get_indexdef(oid), indisvalid, indisclustered, indisreplident)
-  FROM relation JOIN pg_index ON indexrelid = oid AND indexrelid >= {_FIRST_USER_OID}
+  FROM relation JOIN pg_index ON indexrelid = oid AND indexrelid >= {FIRST_USER_OID}
 UNION ALL
 SELECT 'inheritance', name, inhparent::regclass::text FROM relation JOIN pg_inherits ON inhrelid = oid
 UNION ALL
@@ -62,23 +59,17 @@ UNION ALL
 SELECT 'statistics', stxname::text, pg_get_statisticsobjdef_columns(oid) FROM pg_statistic_ext
 UNION ALL
 SELECT 'function', oid::regprocedure::text, concat_ws(' ', prosrc, proconfig, prosecdef, proacl)
-  FROM pg_proc WHERE oid >= {_FIRST_USER_OID} AND pronamespace IN {_SCHEMAS}
+  FROM pg_proc WHERE oid >= {FIRST_USER_OID} AND pronamespace IN {_SCHEMAS}
 UNION ALL
 SELECT 'type', oid::regtype::text, typtype::text
-  FROM pg_type WHERE oid >= {_FIRST_USER_OID} AND typnamespace IN {_SCHEMAS} AND typtype IN ('d', 'e')
+  FROM pg_type WHERE oid >= {FIRST_USER_OID} AND typnamespace IN {_SCHEMAS} AND typtype IN ('d', 'e')
 UNION ALL
-SELECT 'comment', pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid >= {_FIRST_USER_OID}
+SELECT 'comment', pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid >= {FIRST_USER_OID}
 """
-_TABLES = (
-    f"SELECT relname, oid::regclass::text FROM pg_class WHERE oid >= {_FIRST_USER_OID} AND relnamespace IN {_SCHEMAS} AND relkind = 'r'"
-)
+_TABLES = f"""
+SELECT relname AS name, oid::regclass::text AS sql FROM pg_class WHERE oid >= {FIRST_USER_OID} AND relnamespace IN {_SCHEMAS} AND relkind = 'r'
+"""
 _OUTPUT_FORMAT = "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, MDY'"
-
-
-@dataclass(frozen=True)
-class Snapshot:
-    schema: dict[tuple[str, str], str]  # (aspect, object) -> definition
-    rows: Rows
 
 
 def prepare(connection: psycopg.Connection) -> None:
@@ -86,25 +77,28 @@ def prepare(connection: psycopg.Connection) -> None:
     connection.execute(f"PREPARE read_catalog AS {_CATALOG}; PREPARE list_tables AS {_TABLES}")
 
 
-def read_snapshot(connection: psycopg.Connection) -> Snapshot:
-    """The connection must be a superuser's, which row security does not limit."""
-    _, catalog = _query(connection, f"{_OUTPUT_FORMAT}; EXECUTE read_catalog")
-    return Snapshot({(str(aspect), str(name)): str(value) for aspect, name, value in catalog}, read_rows(connection))
+def read_catalog(connection: psycopg.Connection) -> Catalog:
+    return {
+        (str(row["aspect"]), str(row["name"])): str(row["value"]) for row in query(connection, f"{_OUTPUT_FORMAT}; EXECUTE read_catalog")
+    }
+
+
+def list_tables(connection: psycopg.Connection) -> dict[str, str]:
+    """For each unqualified name, the name to use in SQL."""
+    return {str(table["name"]): str(table["sql"]) for table in query(connection, "EXECUTE list_tables")}
 
 
 def read_rows(connection: psycopg.Connection) -> Rows:
-    tables = {}
-    for name, sql in _query(connection, "EXECUTE list_tables")[1]:
-        columns, rows = _query(connection, f"{_OUTPUT_FORMAT}; SELECT * FROM ONLY {sql} ORDER BY id")
-        tables[str(name)] = [dict(zip(columns, row, strict=True)) for row in rows]
-    return tables
+    """The connection must be a superuser's, which row security does not limit."""
+    tables = list_tables(connection)
+    return {name: query(connection, f"{_OUTPUT_FORMAT}; SELECT * FROM ONLY {sql} ORDER BY id") for name, sql in tables.items()}
 
 
-def _query(connection: psycopg.Connection, sql: str) -> tuple[list[str], list[list[str | None]]]:
+def query(connection: psycopg.Connection, sql: str) -> list[Row]:
     """The result of the last statement as the server prints it. Python's types would hide the difference between 1.0 and 1.00."""
     result = connection.pgconn.exec_(sql.encode())
-    assert result.status == psycopg.pq.ExecStatus.TUPLES_OK, result.error_message.decode()
-    fields = range(result.nfields)
-    rows = [[result.get_value(row, field) for field in fields] for row in range(result.ntuples)]
-    names = [(result.fname(field) or b"").decode() for field in fields]
-    return names, [[None if value is None else bytes(value).decode() for value in row] for row in rows]
+    if result.status == psycopg.pq.ExecStatus.FATAL_ERROR:
+        raise psycopg.errors.error_from_result(result)
+    names = [(result.fname(field) or b"").decode() for field in range(result.nfields)]
+    rows = ([result.get_value(row, field) for field in range(result.nfields)] for row in range(result.ntuples))
+    return [{name: None if value is None else bytes(value).decode() for name, value in zip(names, row, strict=True)} for row in rows]

@@ -9,6 +9,8 @@ from .datatypes import INTEGER, TEXT, TYPES, DataType
 OWNER, APPLICATION, READER = "shop_owner", "shop_app", "shop_reader"
 OTHER_SCHEMA = "sales"
 AUDIT_TABLE = "audit_log"  # written by a trigger on each UPDATE
+PARENTS, ARCHIVE, UNRELATED = "parents", "archive", "teams"
+SIDE_TABLES = (AUDIT_TABLE, PARENTS, ARCHIVE, UNRELATED)
 REVISION = "revision"  # incremented by a trigger on each UPDATE
 
 _NAMES = ("amount", "label", "payload", "state", "weight")
@@ -22,9 +24,16 @@ _QUANTITY = DataType("int", ("1", "2", "3", "4"))
 
 
 def quote(name: str) -> str:
-    if re.fullmatch(r"[a-z_][a-z_0-9]*", name) and name != "order":
-        return name
+    """As the author of a case's migration would: only where it is needed."""
+    return name if re.fullmatch(r"[a-z_][a-z_0-9]*", name) and name != "order" else delimit(name)
+
+
+def delimit(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
+
+
+def literal(value: str | None) -> str:
+    return "NULL" if value is None else "'" + value.replace("'", "''") + "'"
 
 
 @dataclass
@@ -107,7 +116,9 @@ def generate_table(rng: Random) -> Table:
     rng.shuffle(table.columns)
     table.partitioned = rng.random() < 0.15
     if rng.random() < 0.4:
-        table.features = rng.sample(sorted(_FEATURES), rng.choice((1, 1, 1, 2, 3)))
+        table.features = rng.sample(sorted(_FEATURES.keys() - {"positional_function"}), rng.choice((1, 1, 1, 2, 3)))
+    if rng.random() < 0.08:
+        table.features.append("positional_function")  # last, because it copies the columns that the others add
     if "partition_override" in table.features:
         table.partitioned = True
     if table.partitioned:
@@ -294,6 +305,21 @@ def _view(rng: Random, table: Table) -> list[str]:
     return [f"CREATE VIEW summary AS SELECT id, {_dependent_column(rng, table).sql} FROM {table.sql}"]
 
 
+def _function(rng: Random, table: Table) -> list[str]:
+    body = literal(f"SELECT count({rng.choice(table.data).sql} IS NULL OR NULL) FROM {table.qualified()}")
+    return [f"CREATE FUNCTION tally() RETURNS bigint LANGUAGE sql AS {body}"]
+
+
+def _positional_function(rng: Random, table: Table) -> list[str]:
+    copy = f"INSERT INTO public.{ARCHIVE} SELECT * FROM {table.qualified()}"
+    body = rng.choice((f"sql AS $$ {copy} $$", f"plpgsql AS $$ BEGIN {copy}; END $$"))
+    return [
+        f"CREATE TABLE {ARCHIVE} (LIKE {table.sql})",
+        f"GRANT INSERT ON {ARCHIVE} TO {APPLICATION}",
+        f"CREATE FUNCTION archive_all() RETURNS void LANGUAGE {body}",
+    ]
+
+
 def _column_settings(rng: Random, table: Table) -> list[str]:
     statements = []
     for column in table.data:
@@ -327,6 +353,8 @@ _FEATURES = {
     "generated": _generated,
     "identity": _identity,
     "view": _view,
+    "function": _function,
+    "positional_function": _positional_function,
     "column_settings": _column_settings,
     "extended_statistics": _extended_statistics,
     "unique_key": _unique_key,

@@ -14,6 +14,7 @@ REFUSED = 65
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, qty int, code text);\n"
 ROWS = "INSERT INTO items VALUES (1, 10, 'a'), (2, 20, 'b');\n"
 WIDEN = "ALTER TABLE items ALTER COLUMN qty TYPE bigint;\n"
+LATE = ("--stage", "post_deploy")
 RENAME = "ALTER TABLE items RENAME COLUMN code TO sku;\n"
 SET_NOT_NULL = "ALTER TABLE items ALTER COLUMN qty SET NOT NULL;\n"
 FILL = """ALTER TABLE items ADD COLUMN label text;

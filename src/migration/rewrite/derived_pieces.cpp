@@ -1,0 +1,230 @@
+// A new column that an UPDATE computes from the other columns of its row, kept current while both releases write.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/rewrite/pieces.h"
+#include "migration/rules/messages.h"
+#include "migration/schema/replay.h"
+
+namespace syzygy {
+namespace {
+
+// The helper column holds the state of each row: NULL, not computed yet; 'c', the column equals its expression; 'w',
+// the application has written something else. Within one write, 'n' says that the statement names the column, and
+// 'e' that it names the helper too, as one does that writes back the result of SELECT *.
+struct Derivation {
+  std::string column;  // these four as SQL
+  std::string state;
+  std::string type;
+  std::string value;                   // over NEW
+  std::vector<std::string> dropped;    // the inputs that the release drops, which only old code writes
+  std::vector<std::string> witnesses;  // those among them that are NULL unless old code has inserted the row
+  bool not_null = false;
+  bool has_default = false;
+};
+
+std::string changed_inputs(const std::vector<std::string>& inputs, std::string_view connective) {
+  std::string condition;
+  for (const std::string& input : inputs) {
+    condition += (condition.empty() ? "" : std::string(connective)) + differs_sql("NEW." + input, "OLD." + input);
+  }
+  return condition;
+}
+
+// Runs before the table's own triggers, for a statement that may name the column.
+std::string note_named_column(const Derivation& derivation, const Bridge& bridge, bool marks_omission) {
+  const std::string update =
+      fmt::format("    IF TG_OP = 'UPDATE' AND NEW.{0} IS DISTINCT FROM 'e' THEN NEW.{0} := TG_ARGV[0]; END IF;\n",
+                  derivation.state);
+  if (!marks_omission) return update;
+  return update + fmt::format(R"(    IF TG_OP = 'INSERT' AND NEW.{0} IS NULL AND NOT {1} THEN NEW.{0} := 'n'; END IF;
+    PERFORM {2};
+)",
+                              derivation.state, bridge.was_omitted(derivation.column), bridge.set_signal("''"));
+}
+
+std::string decide_on_insert(const Derivation& derivation) {
+  const std::string is_null = "NEW." + derivation.column + " IS NOT DISTINCT FROM NULL";
+  std::string sql;
+  if (!derivation.dropped.empty()) {
+    sql += "    IF NEW." + derivation.state + " = 'c' THEN RETURN NEW; END IF;  -- a copied row, verified later\n";
+  }
+  sql += "    syzygy_follows := NEW." + derivation.state + " IS NULL";
+  if (!derivation.has_default) sql += " AND " + is_null;
+  for (const std::string& input : derivation.witnesses) {
+    sql += "\n      OR " + is_null + " AND NEW." + input + " IS DISTINCT FROM NULL";
+  }
+  return sql + ";\n";
+}
+
+std::string decide_on_update(const Derivation& derivation) {
+  std::string sql = fmt::format(
+      "    syzygy_follows := NOT {0}\n      AND (NEW.{1} IS DISTINCT FROM 'n' AND OLD.{1} IS DISTINCT FROM 'w'{2});\n",
+      differs_sql("NEW." + derivation.column, "OLD." + derivation.column), derivation.state,
+      derivation.dropped.empty() ? "" : " OR " + changed_inputs(derivation.dropped, " OR "));
+  if (derivation.dropped.size() < 2) return sql;
+  const std::string inputs = fmt::format("{}", fmt::join(derivation.dropped, ", "));
+  return sql + reject_write_sql(fmt::format("syzygy_follows AND OLD.{} = 'w' AND NOT ({})", derivation.state,
+                                            changed_inputs(derivation.dropped, " AND ")),
+                                fmt::format("cannot recompute column {} from {}: new code has written it, so the "
+                                            "unchanged ones are out of date",
+                                            derivation.column, inputs),
+                                "Change all of them in one statement, or write the new column.", "    ");
+}
+
+// Old code must not fail on a row that has no value. Verification finds the row, and the migration stops.
+std::string trigger_body(const Derivation& derivation, const Bridge& bridge, bool marks_omission) {
+  return fmt::format(
+      R"(  IF TG_NARGS > 0 THEN
+{first}    RETURN NEW;
+  ELSIF TG_OP = 'INSERT' THEN
+{insert}  ELSE
+{update}  END IF;
+  BEGIN
+    syzygy_value := {value};
+    IF syzygy_follows THEN NEW.{column} := {assigned}; END IF;
+    NEW.{state} := CASE WHEN {same} THEN 'c' {otherwise}ELSE 'w' END;
+  EXCEPTION WHEN OTHERS THEN
+{reset}    NEW.{state} := CASE WHEN NOT syzygy_follows THEN 'w' END;
+  END;
+)",
+      fmt::arg("first", note_named_column(derivation, bridge, marks_omission)),
+      fmt::arg("insert", decide_on_insert(derivation)), fmt::arg("update", decide_on_update(derivation)),
+      fmt::arg("value", derivation.value), fmt::arg("column", derivation.column), fmt::arg("state", derivation.state),
+      fmt::arg("assigned", derivation.not_null ? "coalesce(syzygy_value, NEW." + derivation.column + ")"
+                                               : std::string("syzygy_value")),
+      fmt::arg("same", same_value("NEW." + derivation.column, "syzygy_value")),
+      fmt::arg("otherwise", derivation.not_null ? "WHEN syzygy_follows THEN NULL " : ""),
+      fmt::arg("reset", derivation.not_null
+                            ? std::string()
+                            : "    IF syzygy_follows THEN NEW." + derivation.column + " := NULL; END IF;\n"));
+}
+
+}  // namespace
+
+// A trigger computes the same values as the UPDATE only if the rest of the migration leaves its inputs alone.
+bool Rewriter::can_derive(const Action& action, const Conversion& conversion) const {
+  const bool input_changes = any_later(action.object, [&](const Action& later) {
+    const bool changes = later.kind == ActionKind::kUpdate || later.kind == ActionKind::kRename ||
+                         later.kind == ActionKind::kAlterColumnType;
+    // Dropping an input is fine: that waits until the trigger is gone.
+    return (changes && names_any(later, conversion.columns)) ||
+           ((changes || later.kind == ActionKind::kDropColumn) && names_any(later, action.columns));
+  });
+  const bool input_is_new = std::ranges::any_of(
+      conversion.columns, [&](const std::string& column) { return added_column(action.object, column) != nullptr; });
+  return conversion.problem.empty() && !input_changes && !input_is_new;
+}
+
+// By this migration, or by a later one, which may belong to the same release.
+bool Rewriter::is_dropped_later(const ObjectName& table, const std::string& column) const {
+  const auto drops_it = [&](const Action& action) {
+    return action.kind == ActionKind::kDropColumn && action.part == column && same_object(action.object, table);
+  };
+  return any_later(table, drops_it) || std::ranges::any_of(options_.later, [&](const Migration& later) {
+           const auto statements = statements_of(options_.dialect, later.up);
+           return statements && std::ranges::any_of(analyses_of(options_.dialect, *statements, schema_, later.schema),
+                                                    [&](const Analysis& analysis) {
+                                                      return std::ranges::any_of(analysis.actions, drops_it);
+                                                    });
+         });
+}
+
+Rewriter::Treated Rewriter::derive_column(const Action& action, const std::string& value,
+                                          const Conversion& conversion) {
+  const std::string& name = action.columns.front();
+  const Added& added = *added_column(action.object, name);
+  const Preconditions preconditions{.recipe = Preconditions::Recipe::kDerive,
+                                    .table = action.object,
+                                    .table_sql = table_of(action),
+                                    .column = name,
+                                    .conversion = conversion};
+  auto guard = guard_for(preconditions, "fills column " + name + " of " + describe(action.object),
+                         "Pass --stage post_deploy to fill the column only after the deployment");
+  if (!guard) return std::unexpected(guard.error());
+
+  const std::string helper = made_name({name, "syzygy_state"});
+  Derivation derivation{.column = sql_name(name),
+                        .state = sql_name(helper),
+                        .type = type_sql(schema_.stored_as(added.action.type)),
+                        .value = over_new_row(value, sql_name(action.object.name)),
+                        .dropped = {},
+                        .witnesses = {},
+                        .not_null = added.action.not_null,
+                        .has_default = !added.expression.empty()};
+  for (const std::string& input : conversion.columns) {
+    if (!is_dropped_later(action.object, input)) continue;
+    derivation.dropped.push_back(sql_name(input));
+    const KnownColumn* known = schema_.column(action.object, input);
+    if (known != nullptr && !known->has_default) derivation.witnesses.push_back(sql_name(input));
+  }
+  const bool required = !added.action.not_null && is_required_later(action.object, name);
+  // Where new code may write neither NULL nor a default, NULL shows that the column was omitted.
+  const bool marks_omission =
+      derivation.has_default || (!required && !schema_.is_constrained_domain(added.action.type));
+
+  const std::string& column = derivation.column;
+  Bridge bridge = bridge_for(action, name, helper, "\"char\"");
+  bridge.triggers.insert(bridge.triggers.begin(),
+                         {{trigger_name('!', action, name, "echo"), "UPDATE OF " + derivation.state, "e"},
+                          {trigger_name('!', action, name, "sync"),
+                           (marks_omission ? "INSERT OR UPDATE OF " : "UPDATE OF ") + column, "n"}});
+  bridge.declarations = "  syzygy_follows boolean;\n  syzygy_value " + derivation.type + ";\n";
+  bridge.body = trigger_body(derivation, bridge, marks_omission);
+  bridge.backfill = bridge.column + " = 'c', " + column + " = " + value;
+  bridge.condition = bridge.column + " IS NOT NULL AND (" + bridge.column + " = 'w' OR " +
+                     same_value(column, "(" + value + ")::" + derivation.type) + ")";
+  const std::string keep_values = "UPDATE " + bridge.table + " SET " + column + " = " + column;
+  bridge.repair = fmt::format(
+      "{0} WHERE {1} IS NULL AND {2}; UPDATE {3} SET {4} WHERE NOT ({5});", keep_values, bridge.column,
+      derivation.has_default ? "NOT (" + same_value(column, "(" + added.expression + ")::" + derivation.type) + ")"
+                             : column + " IS NOT NULL",
+      bridge.table, bridge.backfill, bridge.condition);
+
+  const std::string alter = alter_column(added.action);
+  std::string mark;
+  std::string unmark;
+  if (marks_omission) {
+    const bool keeps_default = derivation.has_default && !(options_.drop_defaults && added.action.not_null);
+    mark = alter + " SET DEFAULT " +
+           bridge.marked_default(derivation.has_default ? added.expression : "NULL", derivation.type);
+    unmark = alter + (keeps_default ? " SET DEFAULT " + added.expression : " DROP DEFAULT");
+    bridge.on_abandon = unmark + ";";
+  }
+  // One scan verifies the values and proves a later SET NOT NULL.
+  const bool proves_not_null = required && !changes_rows_later(action.object);
+  const Validation verification = bridge.verification(proves_not_null ? column + " IS NOT NULL" : "");
+  const std::string finish =
+      guarded_block(drop_guard_sql(preconditions, helper, constraint_name(action, name, "verify")),
+                    (proves_not_null ? alter + " SET NOT NULL;\n" : "") + bridge.remove());
+
+  Pieces pieces = bridge_pieces(action, preconditions, *guard, bridge, verification, finish);
+  pieces.front().purpose = column_purpose("compute", "compute {} on every write", action.object, name);
+  pieces[kBackfillPiece].acts_as = analysis_of(action);  // later statements may read the filled column
+  Piece& last = pieces.back();
+  last.purpose = column_purpose("stop_computing", "stop computing {}", action.object, name);
+  // After a revert, the values in the column are final.
+  last.down = bridge.install() + ";\n" + keep_values + ";\n" + verification.add() + ";\n" + verification.validate();
+  if (proves_not_null) {
+    proved_not_null_.insert(apart_key(action.object, name));
+    Action not_null;
+    not_null.kind = ActionKind::kSetNotNull;
+    not_null.object = action.object;
+    not_null.part = name;
+    last.acts_as.value().actions.push_back(std::move(not_null));
+    last.down += ";\n" + alter + " DROP NOT NULL";
+  }
+  if (marks_omission) {
+    Piece marked = pre(0, mark, unmark);
+    Piece unmarked = post(last.step, unmark, mark);
+    marked.purpose = pieces.front().purpose;
+    unmarked.purpose = last.purpose;
+    pieces.push_back(std::move(unmarked));
+    pieces.insert(pieces.begin() + 1, std::move(marked));
+  }
+  return pieces;
+}
+
+}  // namespace syzygy

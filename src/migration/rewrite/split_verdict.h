@@ -1,0 +1,25 @@
+// split_verdict.h - the verdict on what `split` leaves of a migration, so that it never accepts what `check` refuses.
+// Pure.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/split.h"
+#include "migration/rules/verdict.h"
+
+namespace syzygy {
+
+struct SplitVerdict {
+  std::vector<std::string> refusals;  // whole messages, about the original file
+  std::vector<std::string> notes;     // what `check` will refuse although the author has asked for it
+  bool only_asks = true;              // a stage from the author would settle every refusal
+};
+
+// `directory` holds the migrations as they would be after the split, and `files` the paths of those that `original`
+// has become: its own path alone if it is unchanged.
+SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
+                         const std::set<std::string>& files, const SplitOptions& options);
+
+}  // namespace syzygy

@@ -1,0 +1,95 @@
+"""Every difference that the oracle tolerates, with its source in the contract. Anything else is a violation.
+
+The applications prepare no statements and join no tables, so they meet neither a stale plan nor a name that becomes ambiguous.
+"""
+
+from collections.abc import Collection
+from dataclasses import replace
+
+import psycopg
+
+from .application import INSERTS, Action, Statement
+from .changes import Change, Edit
+from .compare import Tolerance
+from .pipeline import Release
+from .schemas import Schema
+
+_FOREIGN_KEY_VIOLATION = "23503"
+KEY_MISSING = ("42P10", "42704", "42803")  # for ON CONFLICT with columns, with a name, and for GROUP BY
+_NULL_REJECTED = ("23502", "23514")  # by NOT NULL, or by the CHECK that precedes it
+
+# With --stage the author takes over the contract. What remains is that plain writes, with their old meaning, are migrated once.
+WAIVED_ACTIONS = (*INSERTS, Action.UPDATE, Action.SAVE, Action.ECHO, Action.UPSERT, Action.DELETE)
+
+
+def final_tolerance(change: Change, release: Release) -> Tolerance:
+    return Tolerance(
+        # --stage chooses whether rows that are written during the release get the fill.
+        ignored=frozenset(edit.filled for edit in change.edits if edit.filled and release.waived),
+        # --allow-triggers accepts that a backfill fires the table's triggers.
+        extra_updates=release.has_flag("--allow-triggers"),
+        moved_updates=change.updates_rows,
+    )
+
+
+def tolerance_of_old_code(change: Change, release: Release) -> Tolerance:
+    """Old code may read a wider number: 1.250000 for 1.25."""
+    return replace(final_tolerance(change, release), numbers=frozenset(edit.retyped for edit in change.edits if edit.widens))
+
+
+def tolerance_of_new_code(change: Change, release: Release) -> Tolerance:
+    """A NOT NULL that is not yet enforced: new code may read a NULL that the constraint's cleanup has yet to replace."""
+    return replace(final_tolerance(change, release), still_null=frozenset(edit.cleaned for edit in change.edits if edit.cleaned))
+
+
+def always_named(change: Change, release: Release, is_new: bool) -> list[str]:
+    """A changed default applies to both releases from its stage on: old code meets one that is set, and new code one that awaits its
+    drop. The other release must get its own default."""
+
+    def meets_other_default(edit: Edit) -> bool:
+        is_set = any("SET DEFAULT" in subcommand for subcommand in edit.subcommands)
+        return release.waived or bool(edit.retyped) or is_new != is_set
+
+    return [edit.new_default for edit in change.edits if edit.new_default and meets_other_default(edit)]
+
+
+def may_stay_unfilled(change: Change, row_id: str) -> list[str]:
+    """A fill with a constant covers only the rows that exist, unless the column must have a value."""
+    return [edit.filled for edit in change.edits if edit.optional_constant and int(row_id) > change.table.row_count]
+
+
+def old_code_actions(change: Change) -> Collection[Action]:
+    return _without_changed_shape(change, set(Action))
+
+
+def new_code_actions(change: Change, old: Schema) -> Collection[Action]:
+    """A foreign key that is not yet enforced has no ON DELETE action either. Its validation reports the orphans."""
+    return _without_changed_shape(change, set(Action) - (set() if old.parents else {Action.DELETE_PARENT}))
+
+
+def _without_changed_shape(change: Change, actions: set[Action]) -> set[Action]:
+    """The shape of SELECT *: a function that copies rows by position is exempt if the author's migration adds or drops a column."""
+    return actions - {Action.CALL} if "positional_function" in change.table.features and change.changes_shape else actions
+
+
+def may_reject(statement: Statement) -> bool:
+    """The shape of SELECT *: a write of columns that the application does not know may fail, but must not be lost."""
+    return statement.action is Action.ECHO and statement.on_subject != statement.on_reference
+
+
+def protects_new_reference(error: psycopg.Error, old: Schema, new_code_wrote: Collection[str]) -> bool:
+    """A value that only the new schema allows: old code cannot delete a parent that new code references from a new column."""
+    new_columns = set(new_code_wrote) - set(old.names)
+    return error.sqlstate == _FOREIGN_KEY_VIOLATION and bool(new_columns)
+
+
+def needs_pending_key(error: psycopg.Error, statement: Statement, change: Change, old: Schema) -> bool:
+    """A new key is not yet enforced, so new code's ON CONFLICT on it fails. A renamed column does not make a key new."""
+    old_keys = {(frozenset(change.renamed.get(name, name) for name in key.columns), key.constraint) for key in old.keys}
+    key = statement.key
+    return error.sqlstate in KEY_MISSING and key is not None and (frozenset(key.columns), key.constraint) not in old_keys
+
+
+def is_constrained_on_request(error: psycopg.Error, change: Change, release: Release) -> bool:
+    """--stage pre_deploy puts a fill and its NOT NULL before the deployment."""
+    return release.has_flag("pre_deploy") and change.updates_rows and error.sqlstate in _NULL_REJECTED

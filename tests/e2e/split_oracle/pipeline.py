@@ -1,0 +1,99 @@
+"""What the author and CI do with a migration: `syzygy split` and `syzygy check`."""
+
+import json
+from dataclasses import dataclass
+
+from ..support.site import Ended
+from .cases import Case
+from .migrations import File
+from .results import Trace, Violation
+from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, Files, Workspace
+
+REFUSED = 65
+_STAGES = ("post_deploy", "pre_deploy")
+
+
+@dataclass(frozen=True)
+class Refusal:
+    message: str
+
+
+@dataclass(frozen=True)
+class Release:
+    """Files that `check` accepts."""
+
+    pre_deploy: list[File]
+    post_deploy: list[File]
+    flags: list[str] | None  # of `split`; None if the migration ships without it
+
+    def has_flag(self, word: str) -> bool:
+        return word in (self.flags or [])
+
+    @property
+    def waived(self) -> bool:
+        return self.has_flag("--stage")
+
+
+def prepare_release(workspace: Workspace, case: Case, database: str, trace: Trace) -> Release | Refusal:
+    """`database` is the URL for `split --database`, or empty."""
+    original = {SETUP_FILE: case.setup, CHANGE_FILE: case.change.sql}
+    if case.tries_unsplit and isinstance(release := _check(workspace, case, original, None, trace), Release):
+        return release
+    flags = ["--bridge-renames"] if case.change.renamed or case.change.new_table_name else []
+    flags += ["--stage", "post_deploy"] if case.volunteers_stage else []
+    defaults = [edit.default_flag for edit in case.change.edits if edit.default_flag]
+    offers = [["--default", f"{definition.split()[0]}={value}"] for definition, value in defaults]
+    while True:
+        ended, files = workspace.split(original, *(["--database", database] if database else []), *flags)
+        trace(f"==== {' '.join(['syzygy split', *flags])}: exit {ended.code}\n{ended.err.strip()}")
+        if not (more := answer(ended, flags, offers, case.stage)):
+            break
+        flags += more
+    if refusal := refusal_of_split(ended):
+        if files != original:
+            raise Violation("split fails", "it refused, but changed the files")
+        return refusal
+    return accepted(_check(workspace, case, files, flags, trace))
+
+
+def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_stage: str) -> list[str]:
+    """The next flag that a refusal asks for, if any. The waiver comes last."""
+    stage = next((stage for stage in (preferred_stage, *_STAGES) if f"--stage {stage}" in split.err), preferred_stage)
+    asked = (flag for flag in (["--allow-triggers"], *offers, ["--stage", stage]) if flag[0] in split.err and flag[0] not in flags)
+    return next(asked, []) if split.code == REFUSED else []
+
+
+def refusal_of_split(split: Ended) -> Refusal | None:
+    if split.code not in (0, REFUSED):
+        raise Violation("split fails", f"exit {split.code}: {split.err.strip()}")
+    return Refusal(split.err.strip()) if split.code == REFUSED else None
+
+
+def accepted(result_of_split: Release | Refusal) -> Release:
+    if isinstance(result_of_split, Refusal):
+        raise Violation("check rejects what split accepts", result_of_split.message)
+    return result_of_split
+
+
+def stages_of(check: Ended) -> list[list[str]] | Refusal:
+    """The files of each stage."""
+    if check.code not in (0, REFUSED):
+        raise Violation("check fails", f"exit {check.code}: {check.err}")
+    report = json.loads(check.out)
+    if check.code == REFUSED:
+        return Refusal("; ".join(problem["message"] for problem in report["problems"]))
+    return [report["pre_deploy"], report["post_deploy"]]
+
+
+def _check(workspace: Workspace, case: Case, files: Files, flags: list[str] | None, trace: Trace) -> Release | Refusal:
+    """The next release's migration is checked together with this release, which saves a run unless there is a problem."""
+    report = stages_of(workspace.check({**files, NEXT_FILE: case.next_release} if case.next_release else files))
+    if case.next_release and isinstance(report, Refusal):
+        blocked, report = report, stages_of(workspace.check(files))
+        if not isinstance(report, Refusal):
+            raise Violation("the next release is blocked", blocked.message)
+    trace(f"==== syzygy check: {report}")
+    if isinstance(report, Refusal):
+        return report
+    pre_deploy, post_deploy = ([File(name, files[name]) for name in names if name != NEXT_FILE] for names in report)
+    return Release(pre_deploy, post_deploy, flags)
