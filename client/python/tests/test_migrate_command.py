@@ -78,6 +78,8 @@ class MigrateCommandTest(unittest.TestCase):
                 self.round.update(state="ROUND_STATE_SUPERSEDED", prefix=1)
         elif verb == "confirm":
             verdict = "PROCEED" if asked.body["finding"]["kind"] == "KIND_WHOLE" else "DONE"
+        elif verb == "begin-step":
+            verdict = "PROCEED"
         elif verb == "report":
             self.round.update(state=asked.body["result"].replace("RESULT", "ROUND_STATE"), outcome={"token": "1"})
             self.on_report()
