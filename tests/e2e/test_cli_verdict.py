@@ -98,7 +98,7 @@ class NeighboursTest(SplitFilesTest):
     def test_lint_accepts_the_blocks_of_a_bridge(self):
         self.split(RENAME, "--bridge-renames")
         findings = json.loads(syzygy("lint", self.project.dir, "--output", "json").out)["findings"]
-        self.assertEqual([one["rule"] for one in findings if one["severity"] != "note" and not one.get("suppressed")], [])
+        self.assertEqual([one["rule"] for one in findings if one["severity"] != "note" and "ignoredBecause" not in one], [])
 
 
 if __name__ == "__main__":

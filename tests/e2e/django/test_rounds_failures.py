@@ -132,7 +132,7 @@ class FailuresTest(RoundsCase):
         self.assertEqual((shop.recorded(), shop.fills()), (list(STEPS), 1))
 
     def test_outside_a_transaction_killed(self) -> None:
-        """Never twice, and never a success that was none: nobody knows how far it came, and somebody has to look."""
+        """The outcome is unknown, so the migration is neither repeated nor reported as applied until an operator decides."""
         shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
         clusters = shop.together(SHOP_SQL=HOLD)
         clusters.pop(shop.applier(clusters)).stop(signal.SIGKILL)
@@ -156,7 +156,7 @@ class FailuresTest(RoundsCase):
         self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
 
     def test_outside_a_transaction_stopped(self) -> None:
-        """A pod that is evicted and starts again does not run the first half a second time, until somebody says that it may."""
+        """A pod that is evicted and starts again does not run the first half a second time, until an operator allows it."""
         shop = self.shop({"0001_initial": INITIAL, "0002_fill!": FILL})
         clusters = shop.together(SHOP_SQL="SELECT pg_sleep(60)")
         clusters.pop(shop.applier(clusters)).stop(signal.SIGTERM)

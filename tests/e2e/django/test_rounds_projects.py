@@ -108,7 +108,7 @@ class ProjectsTest(RoundsCase):
             self.assertEqual(shop.query(sql), other.query(sql))
 
     def test_two_projects_on_one_daemon(self) -> None:
-        """The same migrations, and the same target by mistake: whoever is second is told, and neither believes the other's success."""
+        """The same migrations, and the same target by mistake: the second project gets an error, not the result of the first."""
         shop, blog = self.shop(), self.shop()
         self.ended(shop, [*shop.together().values(), *blog.together().values()])
         self.assertEqual((shop.fills(), blog.fills()), (1, 1))
