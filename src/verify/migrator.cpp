@@ -11,6 +11,7 @@
 #include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
+#include "verify/isolation.h"
 #include "verify/server_guard.h"
 
 namespace syzygy::verify {
@@ -18,7 +19,6 @@ namespace {
 
 constexpr const char* kReachesOutside = "it would affect the scratch server outside the temporary database";
 constexpr const char* kCommitsItself = "it commits its own transactions, so its effects cannot be confined";
-constexpr int kNestedStringsMax = 4;
 
 bool is_one_of(const Lexeme& token, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
@@ -41,48 +41,25 @@ bool is_generated_block(std::string_view text) {
   return read_validation(text).has_value() || read_backfill(text).has_value();
 }
 
-bool acts_outside(std::string_view function) {
-  return function == "dblink" || function == "dblink_exec" || function.starts_with("dblink_connect") ||
-         function == "lo_export" || function == "pg_reload_conf" || function == "pg_terminate_backend" ||
-         function == "pg_cancel_backend" || function == "pg_stat_statements_reset" ||
-         function.starts_with("pg_stat_reset") ||
-         (function.starts_with("pg_") && function.ends_with("_replication_slot"));
-}
-
-// Also reads the strings in `code`, down to `depth` levels, because they may be bodies or dynamic SQL.
-bool calls_outside(std::string_view code, int depth) {
-  Lexer lexer(Dialect::kPostgres, code);
-  Lexeme previous;
-  while (const auto token = lexer.next_visible()) {
-    const bool after_name = previous.kind == LexemeKind::kWord || previous.kind == LexemeKind::kQuotedName;
-    if (token->kind == LexemeKind::kOpen && after_name && acts_outside(name_of(Dialect::kPostgres, previous))) {
-      return true;
-    }
-    if (depth > 0 && token->kind == LexemeKind::kString) {
-      // string_value() does not decode E'...', which is read as written.
-      if (calls_outside(string_value(*token).value_or(std::string(token->text.substr(2))), depth - 1)) return true;
-    }
-    previous = *token;
-  }
-  return false;
-}
-
-// What a rollback would not undo, or what names an object that only production has. Without user mappings, foreign
-// tables cannot be written.
-bool is_known_to_reach_outside(std::string_view text) {
+// What the guards cannot stop (COPY to a file), cannot run in a transaction, or names what only production has.
+bool is_about_the_server(std::string_view text) {
   Lexer lexer(Dialect::kPostgres, text);
   const Lexeme first = lexer.next_visible().value_or(Lexeme{});
   const Lexeme second = lexer.next_visible().value_or(Lexeme{});
   const Lexeme third = lexer.next_visible().value_or(Lexeme{});
-  const bool creates_table = first.is("CREATE") && (second.is("TABLE") || third.is("TABLE"));  // AS runs a query
-  if (is_one_of(first, {"CREATE", "ALTER", "DROP"}) && !creates_table) {
+  if (is_one_of(first, {"CREATE", "ALTER", "DROP"})) {
     return is_one_of(second, {"DATABASE", "TABLESPACE", "SUBSCRIPTION", "SYSTEM"}) ||
            (second.is("USER") && third.is("MAPPING"));
   }
   if (first.is("COPY") || (first.is("PREPARE") && second.is("TRANSACTION"))) return true;
-  if (is_one_of(first, {"COMMIT", "ROLLBACK"})) return second.is("PREPARED");
-  if (is_one_of(first, {"COMMENT", "GRANT", "REVOKE"})) return false;
-  return calls_outside(text, kNestedStringsMax);
+  return is_one_of(first, {"COMMIT", "ROLLBACK"}) && second.is("PREPARED");
+}
+
+// Such a function is missing if an administrator, rather than a migration, has installed its extension.
+bool is_isolated(const migration::SqlError& error, std::string_view text) {
+  const bool undefined_function = error.state == "42883";
+  return error.state == kIsolatedState ||
+         (undefined_function && (text.contains("dblink") || text.contains("pg_stat_statements_reset")));
 }
 
 // Of a statement that was skipped. A GRANT, REVOKE or COMMENT is skipped only if its object is shared.
@@ -96,31 +73,14 @@ bool may_change_schema(std::string_view text) {
   return !is_one_of(first, {"COMMENT", "COPY", "GRANT", "REFRESH", "REVOKE", "SECURITY"});
 }
 
-// Adds WITH NO DATA to a CREATE MATERIALIZED VIEW whose query would reach outside. Other statements stay as they are.
-std::string without_outside_data(const std::string& text) {
+// REQUIRES: it is a CREATE TABLE ... AS or a CREATE MATERIALIZED VIEW.
+std::string with_no_data(const std::string& text) {
   Lexer lexer(Dialect::kPostgres, text);
-  Lexeme previous = lexer.next_visible().value_or(Lexeme{});
-  Lexeme last = lexer.next_visible().value_or(Lexeme{});
-  if (!previous.is("CREATE") || !last.is("MATERIALIZED") || !calls_outside(text, kNestedStringsMax)) return text;
+  Lexeme previous;
+  Lexeme last;
   while (const auto token = lexer.next_visible()) previous = std::exchange(last, *token);
-  if (previous.is("NO") && last.is("DATA")) return text;
   const bool with_data = previous.is("WITH") && last.is("DATA");
   return text.substr(0, with_data ? previous.offset : last.end()) + " WITH NO DATA";
-}
-
-// Whether the statement refreshes such a view, or one with the same name in another schema.
-migration::Sql<bool> refreshes_from_outside(migration::PostgresSession& session, const Analysis& analysis) {
-  for (const Action& action : analysis.actions) {
-    if (action.detail != ActionDetail::kRefresh) continue;
-    const auto definitions = run_script(
-        session, "select pg_catalog.pg_get_viewdef(oid) from pg_catalog.pg_class where relkind = 'm' and relname = " +
-                     migration::quoted_literal(action.object.name));
-    if (!definitions) return std::unexpected(definitions.error());
-    for (const migration::Row& row : *definitions) {
-      if (calls_outside(row[0], kNestedStringsMax)) return true;
-    }
-  }
-  return false;
 }
 
 void add_roles(const std::vector<Action>& actions, std::set<std::string>& named, std::set<std::string>& created) {
@@ -215,13 +175,17 @@ migration::Sql<std::string> Migrator::run_statement(const std::string& text, con
     if (auto done = session.run(text, migration::LongWait{options}); !done) return std::unexpected(done.error());
     return "";
   };
-  if (is_known_to_reach_outside(text)) return kReachesOutside;
+  if (is_about_the_server(text)) return kReachesOutside;
   if (controls_transaction(text) || is_generated_block(text)) return run_directly();
-  const auto refreshes = refreshes_from_outside(session, analysis);
-  if (!refreshes) return std::unexpected(refreshes.error());
-  if (*refreshes) return kReachesOutside;
-  const auto confined = run_with_substitutes(without_outside_data(text), analysis);
+  const auto confined = run_with_substitutes(text, analysis);
   if (confined) return *confined ? "" : kReachesOutside;
+  if (is_isolated(confined.error(), text)) {
+    // Later statements may need the relation. An empty materialized view has lost nothing that a query could notice.
+    const Action& first = analysis.actions.front();
+    if (first.detail != ActionDetail::kAsQuery) return kReachesOutside;
+    const bool created = run_confined(session, with_no_data(text), stop_).value_or(false);
+    return created && first.object.kind == ObjectKind::kMaterializedView ? "" : kReachesOutside;
+  }
 
   const std::string& state = confined.error().state;
   const bool needs_own_transaction = state == "25001";

@@ -7,6 +7,7 @@
 
 #include "db/pacing.h"
 #include "db/quote.h"
+#include "verify/isolation.h"
 #include "verify/server_guard.h"
 
 namespace syzygy::verify {
@@ -166,8 +167,8 @@ Result<ScratchDatabase> Scratch::create_database() {
 
   // Grants on the production database cannot be replayed, so every role gets them here. Only superusers can connect.
   std::string setup =
-      fmt::format("{0}; revoke connect on database {1} from public; grant create on database {1} to public; {2}",
-                  kWithoutTimeouts, name, guard_functions());
+      fmt::format("{0}; revoke connect on database {1} from public; grant create on database {1} to public; {2}; {3}",
+                  kWithoutTimeouts, name, guard_functions(), isolation_script());
   for (const auto& [setting, value] : address_.settings) {
     if (setting != "role") continue;
     setup += fmt::format("; {}; alter database {} owner to {}", create_role_call(value), name,

@@ -28,7 +28,7 @@ struct ScratchOptions {
   std::function<void(const std::string&)> warn;
 };
 
-// An empty database with the functions of server_guard.h.
+// An empty database with the functions of server_guard.h and isolation.h.
 struct ScratchDatabase {
   std::unique_ptr<migration::PostgresSession> session;
   std::string reset_settings;   // SQL that returns the session to the superuser and to its initial settings

@@ -17,7 +17,7 @@ namespace syzygy::verify {
 // Marks the roles that a run has created. They cannot log in.
 inline constexpr std::string_view kOwnRoleComment = "temporary role of syzygy verify";
 
-// SQL that creates the guard's functions, in the schema syzygy_verify.
+// SQL that creates the guard's functions.
 std::string guard_functions();
 
 // A query that creates and marks the role unless it exists or has a reserved name. It returns whether it did.
