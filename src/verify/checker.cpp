@@ -81,14 +81,24 @@ migration::Sql<void> Checker::end() {
   return {};
 }
 
-std::expected<Recorded, Refusal> Checker::record(const workload::WorkloadStatement& statement, bool as_role) {
+std::expected<Recorded, Refusal> Checker::record(const workload::WorkloadStatement& statement, bool as_role,
+                                                 std::span<const workload::Rename> renames) {
   if (auto refusal = assume(statement.role, as_role)) return std::unexpected(std::move(*refusal));
-  auto form = repair(statement.text, [this](const Preparable& trial) { return prepare(trial); });
+  const auto try_prepare = [this](const Preparable& trial) { return prepare(trial); };
+  auto form = repair(statement.text, try_prepare);
+  std::string respelled;
+  for (std::string& text : form ? std::vector<std::string>() : workload::respellings(renames, statement.text)) {
+    auto other = repair(text, try_prepare);
+    if (!other) continue;
+    form = std::move(other);
+    respelled = std::move(text);
+    break;
+  }
   if (!form) return std::unexpected(std::move(form.error()));
   Observation before = observe(*form, describe());
   if (before.plan_refusal && before.plan_refusal->state == kInsufficientPrivilege)
     return std::unexpected(*before.plan_refusal);
-  return Recorded{&statement, as_role, std::move(*form), std::move(before)};
+  return Recorded{&statement, as_role, std::move(*form), std::move(before), std::move(respelled)};
 }
 
 std::vector<Problem> Checker::recheck(const Recorded& recorded, const IndexDefinitions& earlier) {

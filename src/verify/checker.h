@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "verify/observation.h"
 #include "verify/repair.h"
 #include "verify/scratch.h"
+#include "workload/renames.h"
 #include "workload/workload.h"
 
 namespace syzygy::verify {
@@ -28,6 +30,7 @@ struct Recorded {
   bool as_role = false;  // otherwise as the superuser, so that privileges are not checked
   Preparable form;
   Observation before;
+  std::string respelled = {};  // the statement with today's names; empty: it has them
 };
 
 // The name and definition of each valid index.
@@ -41,7 +44,9 @@ class Checker {
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
 
   // Both are fastest if consecutive statements have the same role.
-  std::expected<Recorded, Refusal> record(const workload::WorkloadStatement& statement, bool as_role);
+  // A text that cannot be prepared is tried again with the names that `renames` have given to its objects.
+  std::expected<Recorded, Refusal> record(const workload::WorkloadStatement& statement, bool as_role,
+                                          std::span<const workload::Rename> renames);
   // `earlier` are the indexes of the schema on which it was recorded.
   std::vector<Problem> recheck(const Recorded& recorded, const IndexDefinitions& earlier);
 

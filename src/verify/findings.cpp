@@ -91,9 +91,10 @@ std::string message_of(const Regression& regression, const Rule& rule, const std
   const char* effect = &rule == &kResultType  ? "changes the result of"
                        : &rule == &kLostIndex ? "removes the index of"
                                               : "breaks";
-  return shown(fmt::format("{} {}{}: {}; query: {}", effect, query_named(*regression.statement, workload_path),
-                           &rule == &kMustBeGone ? ", which must be gone by then" : "", regression.problem.detail,
-                           abbreviated(regression.statement->text)));
+  return shown(
+      fmt::format("{} {}{}: {}; query: {}", effect, query_named(*regression.statement, workload_path),
+                  &rule == &kMustBeGone ? ", which must be gone by then" : "", regression.problem.detail,
+                  abbreviated(regression.respelled.empty() ? regression.statement->text : regression.respelled)));
 }
 
 // In an ALTER TABLE with several commands, the one about the column that the problem names.
@@ -118,7 +119,7 @@ void set_source(Finding& finding, const Statement& statement, std::size_t offset
   finding.length = end - offset;
 }
 
-Finding finding_of(const Regression& regression, const std::string& workload_path) {
+Finding finding_of(const Regression& regression, const workload::Workload& workload, const std::string& workload_path) {
   const Rule& rule = rule_of(regression);
   const PlannedStep& step = *regression.step;
   Finding finding;
@@ -130,6 +131,12 @@ Finding finding_of(const Regression& regression, const std::string& workload_pat
   set_source(finding, statement, offset_of_cause(statement, step.analyses[regression.index], regression.problem));
   finding.message = message_of(regression, rule, workload_path);
   finding.safe = rule.safe;
+  if (const std::string reset = reset_commands(workload, *regression.statement); !reset.empty()) {
+    finding.safe +=
+        "\nThe server counts a corrected query under its first text. If this one is corrected, run this as a superuser "
+        "on each exported server, and export again after its next call:\n" +
+        reset;
+  }
   // Without the call count and the server's message, so that it survives a new export and a new server.
   finding.fingerprint = sha256_hex(fmt::format("{}\n{}\n{}\n{}", rule.id, step.step.id.value,
                                                regression.statement->role, regression.statement->text))
@@ -202,6 +209,14 @@ std::span<const Rule* const> verification_rules() {
   return kRules;
 }
 
+std::string reset_commands(const workload::Workload& workload, const workload::WorkloadStatement& statement) {
+  std::string commands;
+  for (const workload::EntryId& entry : statement.entries) {
+    commands += (commands.empty() ? "" : " ") + workload::reset_command(workload.extension_schema, entry);
+  }
+  return shown(commands);
+}
+
 std::string abbreviated(const std::string& statement) {
   std::string line = excerpt(Dialect::kPostgres, statement, 2 * statement.size() + 4);
   if (line.size() <= 2 * kQueryHalfMax) return line;
@@ -213,7 +228,7 @@ LintReport report_of(const Verification& verification, const Steps& steps, const
                      const std::string& workload_path) {
   LintReport report;
   for (const Regression& regression : verification.regressions) {
-    report.findings.push_back(finding_of(regression, workload_path));
+    report.findings.push_back(finding_of(regression, workload, workload_path));
   }
   for (const Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) report.findings.push_back(finding_of(skipped));

@@ -20,4 +20,7 @@ LintReport report_of(const Verification& verification, const Steps& steps, const
 // The statement on one line. A long one loses its middle, which is usually a list of columns.
 std::string abbreviated(const std::string& statement);
 
+// The SQL that removes the statement's entries from pg_stat_statements; empty if the workload does not identify them.
+std::string reset_commands(const workload::Workload& workload, const workload::WorkloadStatement& statement);
+
 }  // namespace syzygy::verify

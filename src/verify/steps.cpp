@@ -73,6 +73,7 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
   for (const AppliedStep& step : history) {
     if (const Migration* migration = order.find(step.id)) {
       known.insert(migration);
+      workload::add_renames(*migration, {}, steps.renames);
     } else if (!dump) {
       steps.not_in_directory.push_back(step.id);
     }

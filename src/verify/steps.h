@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
+#include "workload/renames.h"
 
 namespace syzygy::verify {
 
@@ -19,7 +20,8 @@ struct Steps {
   // In the order of a release: the pre-deploy stage, then the rest. If the planner refuses that stage, for example
   // because a migration has none, in the directory's order.
   std::vector<PlannedStep> pending;
-  std::vector<StepId> not_in_directory;  // applied ones, which the rebuilt schema lacks
+  std::vector<StepId> not_in_directory;   // applied ones, which the rebuilt schema lacks
+  std::vector<workload::Rename> renames;  // of the applied ones, without times
 };
 
 // The ids up to and including `last`; none for "zero". Error: STEP_UNKNOWN.

@@ -145,7 +145,7 @@ class Verifier {
     });
     const auto record = [&](Checker& checker, const WorkloadStatement* statement, bool as_role) {
       if (indexes_.empty()) indexes_ = checker.indexes();
-      auto recorded = checker.record(*statement, as_role);
+      auto recorded = checker.record(*statement, as_role, steps_.renames);
       if (recorded) {
         if (!as_role && !statement->role.empty()) ++result_.without_privileges;
         if (!recorded->before.plan) ++result_.without_plan;
@@ -163,6 +163,9 @@ class Verifier {
       done = check_each(
           denied, [&](Checker& checker, const WorkloadStatement* statement) { record(checker, statement, false); });
     }
+    std::ranges::sort(result_.unchecked, [](const Unchecked& a, const Unchecked& b) {
+      return std::tie(b.statement->calls, a.statement) < std::tie(a.statement->calls, b.statement);
+    });
     result_.checked = recorded_.size();
     return done;
   }
@@ -233,7 +236,8 @@ class Verifier {
       // A message that differs from run to run is never seen again.
       const Culprit culprit = symptom.culprit ? *symptom.culprit : last_statement(symptom.phase).first;
       for (const Recorded* member : symptom.members) {
-        result_.regressions.push_back({member->statement, symptom.problem, culprit.step, culprit.index});
+        result_.regressions.push_back(
+            {member->statement, symptom.problem, culprit.step, culprit.index, member->respelled});
       }
     }
     std::ranges::sort(result_.regressions, [](const Regression& a, const Regression& b) {

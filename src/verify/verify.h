@@ -24,7 +24,8 @@ struct Regression {
   const workload::WorkloadStatement* statement = nullptr;
   Problem problem;
   const PlannedStep* step = nullptr;
-  std::size_t index = 0;  // of the statement of `step` that causes it
+  std::size_t index = 0;       // of the statement of `step` that causes it
+  std::string respelled = {};  // as in Recorded
 };
 
 struct Unchecked {
@@ -34,7 +35,7 @@ struct Unchecked {
 
 struct Verification {
   std::vector<Regression> regressions;  // by step and line, then the most frequent first
-  std::vector<Unchecked> unchecked;
+  std::vector<Unchecked> unchecked;     // the most frequent first
   std::size_t checked = 0;
   std::size_t without_privileges = 0;  // of those: checked as the superuser, because their role was denied
   std::size_t without_plan = 0;        // of those: only prepared

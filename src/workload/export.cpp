@@ -12,7 +12,7 @@
 namespace syzygy::workload {
 namespace {
 
-using CallsByStatement = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // role and text
+using CallsByStatement = std::map<std::pair<std::string, std::string>, WorkloadStatement>;  // role and text
 
 Result<void> add_server(ServerStatistics& server, const StatisticsReading& reading, CallsByStatement& calls,
                         Workload& workload) {
@@ -28,7 +28,11 @@ Result<void> add_server(ServerStatistics& server, const StatisticsReading& readi
     Scrubbed scrubbed = scrub(text, Strings::kUnknown);
     if (scrubbed.kind == Scrubbed::Kind::kQuery) {
       const StatementEntry& entry = reading.entries.at(key);
-      calls[{entry.role, std::move(scrubbed.text)}] += entry.calls;
+      WorkloadStatement& statement = calls[{entry.role, scrubbed.text}];
+      statement.text = std::move(scrubbed.text);
+      statement.role = entry.role;
+      statement.calls += entry.calls;
+      statement.entries.insert(entry.id);
     } else {
       ++(scrubbed.kind == Scrubbed::Kind::kUtility ? workload.utility : workload.withheld);
     }
@@ -54,9 +58,8 @@ Result<ExportedWorkload> export_workload(const std::string& url, const migration
     if (auto done = add_server(server, *reading, calls, exported.workload); !done) return std::unexpected(done.error());
   }
   exported.workload.server_version = readings.front()->server_version;
-  for (const auto& [statement, count] : calls) {
-    exported.workload.statements.push_back({statement.second, statement.first, count, 0});
-  }
+  exported.workload.extension_schema = readings.front()->schema;
+  for (auto& [key, statement] : calls) exported.workload.statements.push_back(std::move(statement));
   exported.unnamed_replicas = unnamed_replicas(readings);
   return exported;
 }

@@ -14,6 +14,7 @@
 
 #include "base/result.h"
 #include "migration/plan/plan.h"
+#include "workload/renames.h"
 
 namespace syzygy::workload {
 
@@ -55,7 +56,8 @@ struct StepRemovals {
 
 struct PlanRemovals {
   std::vector<StepRemovals> steps;
-  std::set<std::string> shapes;  // shape_of() each statement of the plan
+  std::set<std::string> shapes;      // shape_of() each statement of the plan
+  std::vector<Rename> renames = {};  // of the applied migrations; set by the caller
 
   friend bool operator==(const PlanRemovals&, const PlanRemovals&) = default;
 };

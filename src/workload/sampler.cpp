@@ -16,12 +16,12 @@ std::optional<Use> use_among(const std::vector<Dependents>& removals, const Ment
   return std::nullopt;
 }
 
-Use counted_as(Use use, const std::string& label, const StatementEntry& entry) {
+Use counted_as(Use use, const std::string& label, const StatementEntry& entry, const StatisticsReading& reading) {
   use.statement = label.empty() ? "(text lost)" : label;
   use.role = entry.role;
   use.calls = entry.calls;
   use.stamp = entry.stamp;
-  use.reset = entry.reset;
+  use.reset = reset_command(reading.schema, entry.id);
   return use;
 }
 
@@ -46,21 +46,30 @@ Result<StatisticsReading> UsageSampler::read(Server& server) {
   std::erase_if(server.texts, [&](const auto& known) { return !reading->entries.contains(known.first); });
   std::vector<std::string> added;
   for (const auto& [key, entry] : reading->entries) {
-    if (!server.texts.contains(key)) added.push_back(key);
+    // An entry whose count has fallen was removed and created again, with the text of its next call.
+    const auto known = server.texts.find(key);
+    if (known == server.texts.end() || entry.calls < known->second.calls) added.push_back(key);
   }
   const auto texts = server.statistics.texts(added);
   if (!texts) return std::unexpected(texts.error());
   for (const std::string& key : added) {
     Text& known = server.texts[key];
     if (const auto text = texts->find(key); text != texts->end()) {
-      known = {scrubbed_label(text->second), shape_of(text->second), mentions_of(text->second), !server.read_before};
+      known = {.label = scrubbed_label(text->second),
+               .shape = shape_of(text->second),
+               .mentions = mentions_of(text->second),
+               .predates_watch = !server.read_at,
+               .recorded = server.read_at.value_or(Instant{}),
+               .was_counted = known.was_counted};
     }
   }
   for (const auto& [key, entry] : reading->entries) {
     Text& known = server.texts[key];
-    known.called = std::exchange(known.stamp, entry.stamp) != entry.stamp && server.read_before;
+    known.called = std::exchange(known.stamp, entry.stamp) != entry.stamp && server.read_at;
+    known.calls = entry.calls;
+    known.recorded = std::max(known.recorded, entry.since);
   }
-  server.read_before = true;
+  server.read_at = reading->at;
   return reading;
 }
 
@@ -87,22 +96,24 @@ void UsageSampler::add_entries(Server& server, const StatisticsReading& reading,
     const bool own = text.mentions.internal || (entry.role == reading.role && plan.shapes.contains(text.shape));
     // In a function's statement, variables look like missing columns.
     const bool may_be_outdated = text.predates_watch && entry.top_level;
+    Mentions today = text.called && !plan.renames.empty() ? text.mentions : Mentions{};
+    const bool renamed = add_later_names(plan.renames, text.recorded, today);
     const auto is_unidentified = [&](const Dependents& dependents) {
-      return text.label.empty() ||
+      return text.label.empty() || (renamed && dependents.used_by(today)) ||
              (may_be_outdated && dependents.may_be_renamed_in(text.mentions, *catalog_, temporary));
     };
     for (std::size_t step = 0; step < samples.size(); ++step) {
       ServerSample& sample = samples[step].servers.back();
       const std::vector<Dependents>& removals = dependents_[step];
       if (auto use = own ? std::nullopt : use_among(removals, text.mentions)) {
-        sample.counted[key] = counted_as(std::move(*use), text.label, entry);
+        sample.counted[key] = counted_as(std::move(*use), text.label, entry, reading);
         text.was_counted = true;
         continue;
       }
       if (text.was_counted) sample.unrelated.insert(key);
       if (own || !text.called) continue;
       if (const auto found = std::ranges::find_if(removals, is_unidentified); found != removals.end()) {
-        sample.unidentified.push_back(counted_as({found->removal().description}, text.label, entry));
+        sample.unidentified.push_back(counted_as({found->removal().description}, text.label, entry, reading));
       }
     }
   }

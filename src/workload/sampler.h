@@ -31,14 +31,16 @@ class UsageSampler {
     std::string shape;
     Mentions mentions;
     bool predates_watch = false;  // so it may predate a rename
+    Instant recorded = {};        // or later
     std::string stamp = {};       // at the last reading
+    std::uint64_t calls = 0;      // likewise
     bool called = false;          // since the reading before that
     bool was_counted = false;     // for any step
   };
   struct Server {
     ServerStatistics statistics;
     std::map<std::string, Text> texts = {};  // by entry
-    bool read_before = false;
+    std::optional<Instant> read_at = {};
   };
 
   static Result<StatisticsReading> read(Server& server);

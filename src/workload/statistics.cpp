@@ -132,6 +132,10 @@ std::unexpected<Error> statistics_error(const migration::SqlError& error, migrat
 
 std::uint64_t counter_of(const std::string& text) { return std::strtoull(text.c_str(), nullptr, 10); }
 
+Instant instant_of(const std::string& seconds) {
+  return Instant{static_cast<std::int64_t>(std::strtod(seconds.c_str(), nullptr) * 1000)};
+}
+
 SessionStatement session_from(migration::Row& row) {
   SessionStatement session{std::move(row[0]), std::move(row[1]), {}};
   std::istringstream locked(row[2]);
@@ -168,6 +172,7 @@ Result<void> ServerStatistics::check_setup(StatisticsReading& reading) {
   schema_ = setup.schema;
   reading.server_version = setup.version;
   reading.role = setup.role;
+  reading.schema = setup.schema;
   reading.instance = setup.started;
   return {};
 }
@@ -178,20 +183,24 @@ Result<StatisticsReading> ServerStatistics::read() {
   // Sessions come before entries, so that a statement that ends in between is in one of them.
   auto results = db_->query_all(
       {{kSessionsQuery, {last_read_}},
-       {"select s.userid, s.dbid, s.queryid, s.toplevel, r.rolname, s.calls, s.total_exec_time from " + schema_ +
-        ".pg_stat_statements(false) s left join pg_catalog.pg_roles r on r.oid = s.userid where " + kThisDatabase},
+       {"select s.userid, s.dbid, s.queryid, s.toplevel, r.rolname, s.calls, s.total_exec_time, "
+        "extract(epoch from (pg_catalog.to_jsonb(s) ->> 'stats_since')::pg_catalog.timestamptz) from " +
+        schema_ + ".pg_stat_statements(false) s left join pg_catalog.pg_roles r on r.oid = s.userid where " +
+        kThisDatabase},
        {"select extract(epoch from stats_reset), dealloc, exists (select from pg_catalog.pg_stat_wal_receiver), "
-        "pg_catalog.now() from " +
+        "pg_catalog.now(), extract(epoch from pg_catalog.now()) from " +
         schema_ + ".pg_stat_statements_info"},
        {kStandbysQuery}});
   if (!results) return statistics_error(results.error(), *db_);
   for (migration::Row& row : (*results)[0]) reading.sessions.push_back(session_from(row));
-  for (const migration::Row& row : (*results)[1]) {
-    const std::string ids = row[0] + ", " + row[1] + ", " + row[2];
-    const std::string reset = "SELECT " + schema_ + ".pg_stat_statements_reset(" + ids + ");";
-    reading.entries[ids + row[3]] = {row[4], counter_of(row[5]), row[6], row[3] == "t", reset};
-  }
   const migration::Row& info = (*results)[2].front();
+  for (const migration::Row& row : (*results)[1]) {
+    const EntryId id{static_cast<std::uint32_t>(counter_of(row[0])), static_cast<std::uint32_t>(counter_of(row[1])),
+                     std::strtoll(row[2].c_str(), nullptr, 10)};
+    reading.entries[row[0] + ", " + row[1] + ", " + row[2] + row[3]] = {
+        row[4], counter_of(row[5]), row[6], row[3] == "t", id, instant_of(row[7].empty() ? info[0] : row[7])};
+  }
+  reading.at = instant_of(info[4]);
   reading.last_reset = info[0];
   reading.evictions = counter_of(info[1]);
   reading.follows = info[2] == "t";

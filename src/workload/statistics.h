@@ -13,7 +13,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/time.h"
 #include "db/driver.h"
+#include "workload/workload.h"
 
 namespace syzygy::workload {
 
@@ -22,7 +24,8 @@ struct StatementEntry {
   std::uint64_t calls = 0;
   std::string stamp;      // as in Use
   bool top_level = true;  // false: run by a function, and counted because of track = all
-  std::string reset;      // the SQL that removes this entry
+  EntryId id;
+  Instant since = {};  // it was not created earlier; exact from PostgreSQL 17
 };
 
 // A statement that is running, is the last one of an open transaction, or has started since the previous reading.
@@ -37,6 +40,8 @@ struct StatisticsReading {
   int server_version = 0;
   std::string role;      // of this connection
   std::string instance;  // differs between servers, and after a restart
+  std::string schema;    // of the extension, quoted
+  Instant at = {};       // by the server's clock, before the entries were read
   std::string last_reset;
   std::uint64_t evictions = 0;
   std::map<std::string, StatementEntry> entries;  // by a key that is unique on this server

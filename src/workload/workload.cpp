@@ -5,11 +5,14 @@
 #include <cerrno>
 #include <fstream>
 #include <optional>
+#include <sstream>
 #include <system_error>
 #include <utility>
 
 #include "base/name.h"
+#include "base/sha256.h"
 #include "base/text_decoding.h"
+#include "migration/sql/lexer.h"
 #include "migration/sql/statements.h"
 #include "workload/scrub.h"
 
@@ -71,6 +74,43 @@ std::optional<WorkloadStatement> statement_from(const boost::json::value& value)
   return WorkloadStatement{std::move(*text), std::move(*role), *calls, 0};
 }
 
+// The entries are listed apart from the statements, whose lines then stay the same from one database to the next.
+std::string entries_key(const WorkloadStatement& statement) {
+  constexpr std::size_t kKeyDigits = 12;
+  return sha256_hex(statement.role + "\n" + statement.text).substr(0, kKeyDigits);
+}
+
+// Three hexadecimal numbers for each, because a JSON reader may round a 64-bit one.
+std::string entries_text(const std::set<EntryId>& entries) {
+  std::ostringstream text;
+  const char* separator = "";
+  for (const EntryId& entry : entries) {
+    text << std::exchange(separator, " ") << std::hex << entry.role << ' ' << entry.database << ' '
+         << static_cast<std::uint64_t>(entry.query);
+  }
+  return text.str();
+}
+
+// They only serve advice, so invalid ones are ignored.
+std::set<EntryId> entries_of(const WorkloadStatement& statement, const boost::json::value* all) {
+  std::set<EntryId> entries;
+  if (all == nullptr || !all->is_object()) return entries;
+  std::istringstream text(text_field(all->get_object(), entries_key(statement)).value_or(""));
+  EntryId entry;
+  for (std::uint64_t query = 0; text >> std::hex >> entry.role >> entry.database >> query;) {
+    entry.query = static_cast<std::int64_t>(query);
+    if (query != 0) entries.insert(entry);  // 0 would reset all queries
+  }
+  return entries;
+}
+
+// It becomes a part of SQL that a superuser is advised to run.
+std::string extension_schema_of(const boost::json::object& file) {
+  const std::string schema = text_field(file, "extension_schema").value_or("");
+  const Lexeme name = Lexer(Dialect::kPostgres, schema).next().value_or(Lexeme{});
+  return (name.kind == LexemeKind::kWord || name.kind == LexemeKind::kQuotedName) && name.text == schema ? schema : "";
+}
+
 // False if the field is neither null nor a list of strings.
 bool read_applied(const boost::json::value* applied, Workload& workload) {
   if (applied == nullptr || applied->is_null()) return true;
@@ -107,6 +147,7 @@ Result<Workload> workload_from_json(std::string_view text, std::string_view name
   workload.server_version = static_cast<int>(*version);
   workload.utility = *utility;
   workload.withheld = *withheld;
+  workload.extension_schema = extension_schema_of(file);
   if (!read_applied(file.if_contains("applied"), workload)) {
     return damaged_workload(name, "applied is not a list of migration IDs");
   }
@@ -120,6 +161,7 @@ Result<Workload> workload_from_json(std::string_view text, std::string_view name
     if (!statement) {
       return damaged_workload(name, "statement " + std::to_string(position) + " has no valid text, role or calls");
     }
+    statement->entries = entries_of(*statement, file.if_contains("entries"));
     add_statement(workload, std::move(*statement));
   }
   return workload;
@@ -144,6 +186,11 @@ Result<Workload> workload_from_sql(std::string_view text, std::string_view name)
 
 }  // namespace
 
+std::string reset_command(std::string_view schema, const EntryId& entry) {
+  return "SELECT " + std::string(schema) + (schema.empty() ? "" : ".") + "pg_stat_statements_reset(" +
+         std::to_string(entry.role) + ", " + std::to_string(entry.database) + ", " + std::to_string(entry.query) + ");";
+}
+
 std::string workload_json(const Workload& workload) {
   boost::json::value applied;
   if (workload.history_known) {
@@ -160,7 +207,14 @@ std::string workload_json(const Workload& workload) {
     const boost::json::object entry{{"role", statement.role}, {"calls", statement.calls}, {"text", statement.text}};
     json.append(std::exchange(separator, ",\n    ")).append(boost::json::serialize(entry));
   }
-  return json + "\n  ]\n}\n";
+  json += "\n  ]";
+  if (workload.extension_schema.empty()) return json + "\n}\n";
+  boost::json::object entries;
+  for (const WorkloadStatement& statement : workload.statements) {
+    entries[entries_key(statement)] = entries_text(statement.entries);
+  }
+  return json + ",\n  \"extension_schema\": " + boost::json::serialize(boost::json::value(workload.extension_schema)) +
+         ",\n  \"entries\": " + boost::json::serialize(entries) + "\n}\n";
 }
 
 Result<Workload> parse_workload(std::string_view text, std::string_view name) {

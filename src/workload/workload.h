@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,13 +19,26 @@ inline constexpr int kWorkloadFormat = 1;  // "syzygy_workload" in the file
 inline constexpr std::size_t kWorkloadBytesMax = std::size_t{256} << 20;
 inline constexpr std::size_t kWorkloadStatementsMax = 200'000;
 
+// Identifies an entry of pg_stat_statements.
+struct EntryId {
+  std::uint32_t role = 0;
+  std::uint32_t database = 0;
+  std::int64_t query = 0;
+
+  friend auto operator<=>(const EntryId&, const EntryId&) = default;
+};
+
+// The SQL that removes the entry, so that the next call records its own text. `schema` is the extension's, quoted.
+std::string reset_command(std::string_view schema, const EntryId& entry);
+
 struct WorkloadStatement {
   // A SELECT, INSERT, UPDATE, DELETE, MERGE or CALL, with parameters in place of its constants. Their numbers may have
   // gaps, and the server's normalisation leaves forms that need repair before PREPARE, such as `interval $1`.
   std::string text;
-  std::string role;         // empty: unknown, as in a .sql file
-  std::uint64_t calls = 0;  // on all servers together; 0: unknown
-  std::size_t line = 0;     // in a .sql file; otherwise 0
+  std::string role;                // empty: unknown, as in a .sql file
+  std::uint64_t calls = 0;         // on all servers together; 0: unknown
+  std::size_t line = 0;            // in a .sql file; otherwise 0
+  std::set<EntryId> entries = {};  // that counted it, if known
 
   friend bool operator==(const WorkloadStatement&, const WorkloadStatement&) = default;
 };
@@ -41,6 +55,7 @@ struct Workload {
   // Statements that were left out although they may read or write tables: DO, COPY FROM, or unreadable text. They count
   // as unchecked.
   std::size_t withheld = 0;
+  std::string extension_schema = {};  // of pg_stat_statements, quoted; empty: unknown
 
   friend bool operator==(const Workload&, const Workload&) = default;
 };

@@ -79,7 +79,7 @@ class NativeRunner : public Runner {
       if (!admitted) return std::unexpected(admitted.error());
       admitted_ = true;
     }
-    if (auto watched = veto_.watch(current->plan.steps, current->snapshot); !watched) {
+    if (auto watched = veto_.watch(current->plan.steps, current->snapshot, migrations_.directory()); !watched) {
       return std::unexpected(watched.error());
     }
     first_deployment_ = is_first_deployment(current->plan);
@@ -219,7 +219,8 @@ class NativeRunner : public Runner {
     // Recompute the plan from the claim's snapshot, so that only steps that are still pending are applied.
     auto again = migrations_.plan(complete.snapshot, CommandFlags{});  // an error goes to the daemon
     if (!again) return decline("could not recompute the plan: " + again.error().message);
-    if (auto watched = veto_.watch(again->steps, complete.snapshot); !watched) return decline(watched.error().message);
+    if (auto watched = veto_.watch(again->steps, complete.snapshot, migrations_.directory()); !watched)
+      return decline(watched.error().message);
     first_deployment_ = is_first_deployment(*again);
     const bool pending = first_deployment_ ? plan == again->plan : is_prefix_of(plan, again->plan);
     steps_ = std::move(again->steps);

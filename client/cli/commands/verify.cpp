@@ -94,7 +94,17 @@ boost::json::object query_fields(const workload::WorkloadStatement& statement) {
   return fields;
 }
 
-Presentation presentation_of(const verify::Verification& verification, const LintReport& report) {
+// The percentage of the workload's calls whose statements were checked. A .sql file has no calls, and gets 100.
+std::uint64_t call_coverage(const verify::Verification& verification, const workload::Workload& workload) {
+  long double all = 0;
+  long double unchecked = 0;
+  for (const workload::WorkloadStatement& statement : workload.statements) all += statement.calls;
+  for (const verify::Unchecked& one : verification.unchecked) unchecked += one.statement->calls;
+  return all > 0 ? static_cast<std::uint64_t>(100 * (all - unchecked) / all) : 100;
+}
+
+Presentation presentation_of(const verify::Verification& verification, const workload::Workload& workload,
+                             const LintReport& report) {
   const std::size_t unchecked = report.statements - verification.checked;
   Presentation presentation;
   presentation.command = "verify";
@@ -105,10 +115,12 @@ Presentation presentation_of(const verify::Verification& verification, const Lin
   for (const verify::Unchecked& one : verification.unchecked) {
     boost::json::object fields = query_fields(*one.statement);
     fields["reason"] = shown(one.why);
+    if (!one.statement->entries.empty()) fields["reset"] = verify::reset_commands(workload, *one.statement);
     queries.push_back(std::move(fields));
   }
   presentation.fields["checked"] = verification.checked;
   presentation.fields["unchecked"] = unchecked;
+  presentation.fields["callCoverage"] = call_coverage(verification, workload);
   presentation.fields["uncheckedQueries"] = std::move(queries);
   for (const verify::Regression& regression : verification.regressions) {
     presentation.finding_fields.push_back(query_fields(*regression.statement));
@@ -117,16 +129,21 @@ Presentation presentation_of(const verify::Verification& verification, const Lin
   return presentation;
 }
 
-void say_unchecked(const Context& context, const verify::Verification& verification, std::size_t withheld) {
+void say_unchecked(const Context& context, const verify::Verification& verification,
+                   const workload::Workload& workload) {
   const std::size_t listed = std::min(verification.unchecked.size(), kUncheckedShownMax);
   for (const verify::Unchecked& one : std::span(verification.unchecked).first(listed)) {
     context.reporter.say("unchecked: " + shown(one.why) + "; query: " + verify::abbreviated(one.statement->text));
+    if (const std::string reset = verify::reset_commands(workload, *one.statement); !reset.empty()) {
+      context.reporter.say("if that text is outdated, remove its entry as a superuser: " + reset);
+    }
   }
   if (const std::size_t rest = verification.unchecked.size() - listed; rest > 0) {
     context.reporter.say(fmt::format("unchecked: {} more, which --output json lists", rest));
   }
-  if (withheld > 0)
-    context.reporter.say(fmt::format("unchecked: {} that cannot be prepared, such as DO and COPY", withheld));
+  if (workload.withheld > 0) {
+    context.reporter.say(fmt::format("unchecked: {} that cannot be prepared, such as DO and COPY", workload.withheld));
+  }
 }
 
 }  // namespace
@@ -159,8 +176,8 @@ int run_command(const Context& context, const VerifyArgs& args) {
   }
 
   LintReport report = verify::report_of(*verification, input->steps, input->workload, args.workload);
-  const Presentation presentation = presentation_of(*verification, report);
-  say_unchecked(context, *verification, input->workload.withheld);
+  const Presentation presentation = presentation_of(*verification, input->workload, report);
+  say_unchecked(context, *verification, input->workload);
   if (verification->checked == 0) {
     return fail(context, kExitUsage,
                 "nothing was verified: " + presentation.coverage +
@@ -172,8 +189,17 @@ int run_command(const Context& context, const VerifyArgs& args) {
     for (const std::string& assumption : report.assumptions) context.reporter.say("assumed: " + assumption);
     context.reporter.say(presentation.coverage);
   }
-  return report_findings(context, report, presentation,
-                         {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
+  const int code = report_findings(context, report, presentation,
+                                   {settings.dir, args.baseline, args.write_baseline, args.warnings_as_errors});
+  const std::uint64_t coverage = call_coverage(*verification, input->workload);
+  if (code != kExitOk || coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
+  // The report is the only output, so that JSON stays one document.
+  context.reporter.say(fmt::format(
+      "error: only {}% of the calls were checked, and --min-coverage is {}. If the unchecked statements name existing "
+      "tables, add the application's ?search_path= to --scratch, or pass --schema. If they are outdated, remove their "
+      "entries and export again. To accept this, pass --min-coverage {}",
+      coverage, args.min_coverage, coverage));
+  return kExitUsage;
 }
 
 }  // namespace syzygy::cli

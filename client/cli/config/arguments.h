@@ -174,6 +174,7 @@ struct VerifyArgs {
   std::string baseline;
   std::string write_baseline;
   bool warnings_as_errors = false;
+  std::uint32_t min_coverage = 90;  // percent of the calls
 };
 
 struct ExplainArgs {

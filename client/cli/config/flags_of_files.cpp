@@ -55,13 +55,15 @@ void declare_verify(CLI::App& app, Commands& commands, Settings& s) {
   flags->text("--baseline", args.baseline, "Ignore the findings listed in this file");
   flags->text("--write-baseline", args.write_baseline, "Write all findings to this file, and exit 0");
   flags->yes("--warnings-as-errors", args.warnings_as_errors, "Exit 1 for warnings too");
+  flags->number("--min-coverage", args.min_coverage, "Fail if a smaller percentage of the calls could be checked [90]")
+      ->check(CLI::Range(std::uint32_t{0}, std::uint32_t{100}).description(""));
   add_findings_output(*flags, s);
   sub->footer(R"(Examples:
   syzygy verify --dir migrations --workload workload.json --scratch postgresql://postgres@localhost/postgres
   syzygy verify --dir migrations --workload queries.sql --from 0041 --scratch postgresql://postgres@localhost/postgres
 
 The queries are prepared and explained, never executed. The temporary database and its roles are removed afterwards.
-Exit codes: 0 clean, 1 findings, 2 no statement could be checked, usage or other error.)");
+Exit codes: 0 clean, 1 findings, 2 too few calls could be checked, usage or other error.)");
 }
 
 void declare_explain(CLI::App& app, Commands& commands) {

@@ -38,7 +38,7 @@ std::string obstacle_text(const workload::Obstacle& obstacle) {
       return "running, failed or in an open transaction: " + use_text(obstacle);
     case ObstacleKind::kUnidentified:
       return "called under an outdated text: " + use_text(obstacle) +
-             ". To renew the text, run there as a superuser: " + obstacle.use.reset;
+             ". To renew the text while this command waits, run there as a superuser: " + obstacle.use.reset;
     case ObstacleKind::kUnreadable:
       return "unreadable: " + obstacle.detail;
     case ObstacleKind::kUnnamedReplica:

@@ -10,6 +10,7 @@
 #include "client/cli/output/usage_report.h"
 #include "client/cli/run/migrations.h"
 #include "db/pacing.h"
+#include "migration/source/order.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::cli {
@@ -41,7 +42,8 @@ std::string unused_for_refusal(const Settings& settings, const MigrateArgs& args
   return why == nullptr ? "" : std::string("--unused-for ") + why + "; pass --unused-for 0 to apply without the check";
 }
 
-Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot) {
+Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot,
+                              const std::vector<Migration>& directory) {
   if (window_.count() == 0) return {};
   auto plan = workload::removals_of(pending, foreign_history_tables(snapshot));
   if (!plan) return std::unexpected(plan.error());
@@ -57,6 +59,10 @@ Result<void> UsageVeto::watch(std::span<const PlannedStep> pending, const migrat
                              duration_text(window_) +
                              ", so this run cannot apply the plan: each run starts a new window");
     }
+  }
+  const DirectoryOrder order(directory);
+  for (const migration::AppliedRow& row : snapshot.applied) {
+    if (const Migration* file = order.find(row.step.id)) workload::add_renames(*file, row.at, plan->renames);
   }
   monitor_->watch(std::move(*plan));
   return {};

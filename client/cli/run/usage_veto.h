@@ -31,7 +31,8 @@ class UsageVeto {
 
   // Call with the pending steps whenever they are read. Sampling starts with the first removal. Errors: those of
   // removals_of() and UsageMonitor::start().
-  Result<void> watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot);
+  Result<void> watch(std::span<const PlannedStep> pending, const migration::Snapshot& snapshot,
+                     const std::vector<Migration>& directory);
 
   // Waits until no step is held. `reread` must read the pending steps again, because another party may apply them
   // meanwhile. Returns the end of the process if the deadline or a signal comes first.
