@@ -75,7 +75,7 @@ class BackfillCommand {
       }
       Backfills left;
       std::ranges::copy_if(*backfills, std::back_inserter(left), [&](const migration::BackfillRecord& one) {
-        return one.background && is_left_to_do(one) && !failed_.contains(one.step.id);
+        return one.background && is_left_to_do(one) && !failed_.contains(one.step.id) && why_withheld(one).empty();
       });
       if (left.empty() || deadline.over()) return end(*backfills, !left.empty());
       if (const auto code = take_turn(left, deadline)) return *code;
@@ -96,6 +96,22 @@ class BackfillCommand {
     return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
                    target_.describe() + " has no backfill " + printable(args_.step) +
                        ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, command_flags(s_)));
+  }
+
+  // The release may have withdrawn or corrected the queued statement. An operator who names the backfill runs it
+  // anyway.
+  [[nodiscard]] std::string why_withheld(const migration::BackfillRecord& backfill) const {
+    if (work_.directory.empty() || !args_.step.empty() || !backfill.background || !is_left_to_do(backfill)) return "";
+    const auto file = std::ranges::find_if(
+        work_.directory, [&](const migration::KnownStep& step) { return same_id(step.id, backfill.step.id); });
+    const CommandFlags flags = command_flags(s_);
+    if (file == work_.directory.end()) return removed_backfill_advice(backfill, flags);
+    // A paused one is awaited, and judged again when a round has brought the edit or an operator has resumed it.
+    const bool paused = backfill.control == migration::BackfillControl::kPause;
+    if (paused || file->content.empty() || same_file(file->content, backfill.step.content)) return "";
+    return "Its file differs from what was queued, and the next syzygy migrate queues the file. To run the queued "
+           "statement instead, run: " +
+           suggest(suggested::kBackfillRun, flags, {backfill.step.id.value});
   }
 
   void print(const Backfills& backfills) const {
@@ -173,6 +189,13 @@ class BackfillCommand {
       if (one.state() != migration::BackfillState::kCancelled || !worked_on_.contains(one.step.id)) continue;
       return fail(context_, kExitSevered,
                   "backfill " + backfill_line(one) + "\n" + backfill_cause(one, command_flags(s_)));
+    }
+    for (const auto& one : backfills) {
+      if (const std::string why = why_withheld(one); !why.empty()) {
+        return refused(failure(ErrorCode::kFailedPrecondition, "BACKFILL_NOT_IN_DIRECTORY",
+                               "skipped backfill " + backfill_line(one) + "\n" + why, {{"id", one.step.id.value}})
+                           .error());
+      }
     }
     if (time_is_up) context_.reporter.say("--for has passed; the next run continues at the cursor");
     if (!time_is_up && worked_on_.empty()) context_.reporter.say("nothing to do: no background backfill is queued");

@@ -47,9 +47,10 @@ void declare_backfill(CLI::App& app, Commands& commands, Settings& s) {
   add_directory(*run_flags, s);
   run->footer(run->get_footer() + R"(
 
---dir is needed only if Syzygy keeps another tool's history table up to date.
-Exit codes: 0 complete, nothing queued, or --for has passed; 65 unknown migration, or --dir is needed; 66 database unreachable;
-80 a batch failed; 83 cancelled by an operator; 128+n interrupted by signal n.)");
+With --dir, a backfill whose file was removed or edited runs only if it is named. --dir is required if Syzygy keeps another
+tool's history table up to date.
+Exit codes: 0 complete, nothing queued, or --for has passed; 65 unknown migration, a backfill was skipped, or --dir is needed;
+66 database unreachable; 80 a batch failed; 83 cancelled by an operator; 128+n interrupted by signal n.)");
 
   add("status", "Show the progress of each backfill", "--watch")
       .second->yes("--watch", args.watch, "Keep showing it until no backfill is left to do");

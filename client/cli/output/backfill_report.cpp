@@ -73,6 +73,14 @@ std::string backfill_cause(const BackfillRecord& backfill, const CommandFlags& f
   return "";
 }
 
+std::string removed_backfill_advice(const BackfillRecord& backfill, const CommandFlags& flags) {
+  const std::string& id = backfill.step.id.value;
+  return "Its file is not in this directory. If it was removed on purpose, cancel it: " +
+         suggest(suggested::kBackfillCancel, flags, {id, "--reason", "..."}) +
+         (backfill.background ? "\nTo finish it without its file, run: " + suggest(suggested::kBackfillRun, flags, {id})
+                              : "\nTo finish it, migrate from a release that has the file");
+}
+
 boost::json::object backfill_json(const BackfillRecord& backfill) {
   using Seconds = std::chrono::duration<double>;
   const bool live = backfill.has_worker();

@@ -20,6 +20,8 @@ std::string backfill_line(const migration::BackfillRecord& backfill);
 std::string progress_bar(const migration::BackfillRecord& backfill);
 // Why it is not advancing, and the command that changes that. Empty if it is running or complete.
 std::string backfill_cause(const migration::BackfillRecord& backfill, const CommandFlags& flags);
+// The choices for an incomplete backfill whose file the directory does not have.
+std::string removed_backfill_advice(const migration::BackfillRecord& backfill, const CommandFlags& flags);
 
 boost::json::object backfill_json(const migration::BackfillRecord& backfill);
 activity::Backfill to_activity(const migration::BackfillRecord& backfill);

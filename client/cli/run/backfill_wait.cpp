@@ -21,18 +21,25 @@ bool stop_waiting(Ended& ended, int code, std::string outcome, std::string messa
   return false;
 }
 
+std::string cause_of(const migration::BackfillRecord& backfill, const Migrations& migrations,
+                     const CommandFlags& flags) {
+  const bool removed = find_migration(migrations.directory(), backfill.step.id) == nullptr &&
+                       backfill.control != migration::BackfillControl::kCancel;
+  return removed ? removed_backfill_advice(backfill, flags) : backfill_cause(backfill, flags);
+}
+
 std::string waiting_text(const MigrationPlan& plan, const migration::BackfillRecord& backfill,
-                         const CommandFlags& flags) {
+                         const std::string& cause) {
   const WaitingStep& first = plan.waiting.front();
-  const std::string cause = backfill_cause(backfill, flags);
   return "migration " + first.id.value + " (" + first.why + ")" +
          (plan.waiting.size() > 1 ? " and " + std::to_string(plan.waiting.size() - 1) + " more wait" : " waits") +
          " for backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
 }
 
-void name_incomplete(Ended& ended, const migration::Snapshot& snapshot, const CommandFlags& flags) {
+void name_incomplete(Ended& ended, const migration::Snapshot& snapshot, const Migrations& migrations,
+                     const CommandFlags& flags) {
   for (const migration::BackfillRecord& backfill : snapshot.backfills) {
-    const std::string cause = backfill_cause(backfill, flags);
+    const std::string cause = cause_of(backfill, migrations, flags);
     ended.message += "\nincomplete backfill " + backfill_line(backfill) + (cause.empty() ? "" : "\n" + cause);
   }
 }
@@ -53,7 +60,7 @@ bool BackfillWait::runs_again(Ended& ended) {
 bool BackfillWait::await(Ended& ended, bool left_out) {
   const CommandFlags flags = command_flags(context_.settings);
   if (!left_out) {
-    if (const auto snapshot = migrations_.target().snapshot()) name_incomplete(ended, *snapshot, flags);
+    if (const auto snapshot = migrations_.target().snapshot()) name_incomplete(ended, *snapshot, migrations_, flags);
     return false;
   }
   std::optional<MigrationPlan> plan;
@@ -86,12 +93,12 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
     }
     if (!plan->steps.empty()) return true;
     if (plan->waiting.empty()) {  // another party has applied them
-      name_incomplete(ended, *snapshot, flags);
+      name_incomplete(ended, *snapshot, migrations_, flags);
       return false;
     }
     // Without steps, the plan waits only for backfills of this snapshot.
     const migration::BackfillRecord& backfill = *awaited();
-    const std::string text = waiting_text(*plan, backfill, flags);
+    const std::string text = waiting_text(*plan, backfill, cause_of(backfill, migrations_, flags));
     if (backfill.state() == migration::BackfillState::kCancelled)
       return stop_waiting(ended, kExitGate, "timeout", text);
     if (over) {
