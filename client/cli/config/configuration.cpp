@@ -249,6 +249,10 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
       }
       continue;
     }
+    if (value.is_table() && all.contains(key)) {
+      return "the table [" + key + "] in syzygy.toml is not known; " +
+             (key == "stage" ? "write [stages], as in [stages.override]" : "see syzygy --help");
+    }
     if (!all.contains(key)) return "the key " + key + " in syzygy.toml is not known; see syzygy --help";
   }
   return {};
