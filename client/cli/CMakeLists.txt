@@ -20,7 +20,8 @@ syzygy_library(syzygy_cli
   commands/verify.cpp lint/report.cpp
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
-  run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp)
+  run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
+  run/default_schema.cpp lint/exposed_down.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)

@@ -4,5 +4,6 @@ syzygy_library(syzygy_applier
   emptied_schema.cpp new_table.cpp
   backfill/control.cpp backfill/key_choice.cpp backfill/key_cursor.cpp backfill/loop.cpp backfill/pace.cpp backfill/page_cursor.cpp
   backfill/throttle.cpp backfill/worker.cpp
-  steps/backfill.cpp steps/legacy_swap.cpp steps/non_transactional.cpp steps/transactional.cpp steps/validation.cpp)
+  steps/backfill.cpp steps/legacy_swap.cpp steps/non_transactional.cpp steps/transactional.cpp steps/validation.cpp
+  catalog.cpp local_steps.cpp)
 target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite)

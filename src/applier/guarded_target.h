@@ -56,6 +56,10 @@ class GuardedTarget final : public Target {
   Result<Snapshot> snapshot(const RoundId& round) override;
   Result<std::vector<HistoryEntry>> history() override;
   Result<std::vector<AuditEntry>> audit() override;
+  Result<std::vector<std::string>> definitions() override;
+  Result<std::string> default_schema() override;
+  Result<void> note_local_steps(const std::vector<PlannedStep>& steps) override;
+  Result<std::optional<AppliedFile>> local_step(const AppliedStep& step) override;
   ClaimResult claim(const ClaimRequest& request, const OnProgress& progress, std::stop_token stop) override;
   ApplyResult apply_step(const RunInfo& run, const PlannedStep& step, const ApplyOptions& options,
                          const OnProgress& progress, std::stop_token stop) override;

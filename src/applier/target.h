@@ -247,6 +247,16 @@ class Target : public StepTarget {
   virtual Result<Snapshot> snapshot(const RoundId& round = {}) = 0;
   virtual Result<std::vector<HistoryEntry>> history() = 0;
   virtual Result<std::vector<AuditEntry>> audit() = 0;
+  // For PlanRequest::definitions.
+  virtual Result<std::vector<std::string>> definitions() = 0;
+  // The schema of a migration's unqualified objects; "" if none in the search path exists.
+  virtual Result<std::string> default_schema() = 0;
+
+  // The history has only checksums. A local run notes more about the up steps that it is about to apply, for `redo`.
+  // REQUIRES: prepare().
+  virtual Result<void> note_local_steps(const std::vector<PlannedStep>& steps) = 0;
+  // nullopt: no local run has noted that text.
+  virtual Result<std::optional<AppliedFile>> local_step(const AppliedStep& step) = 0;
 
   // Records options.target in the fence row if it has no name yet. Call it once the daemon has accepted that name for
   // this database; claims do it too. Error TARGET_NAME_DIFFERS: the row has another name.

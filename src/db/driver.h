@@ -69,6 +69,11 @@ class Catalog {
   virtual Sql<bool> has_table(const std::string& table) = 0;
   // The objects that belong neither to the system, to an extension nor to Syzygy.
   virtual Sql<std::vector<ExistingObject>> existing_objects() = 0;
+  // A query for the views, routines, triggers, foreign keys and the like, as a CREATE or ALTER statement in each row.
+  // The statements have the names that an object uses, and need not be valid SQL.
+  [[nodiscard]] virtual Query definitions() const = 0;
+  // A query for the schema in which this session creates unqualified objects; "" if there is none.
+  [[nodiscard]] virtual Query default_schema() const = 0;
 };
 
 enum class StepLock : std::uint8_t { kShared, kExclusive };

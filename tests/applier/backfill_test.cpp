@@ -138,6 +138,11 @@ TEST(Pace, ALockedRowShrinksTheBatchToOne) {
   EXPECT_EQ(size.next(), 1U);
 }
 
+TEST(Pace, PauseWhenComparesNumbersAsNumbers) {
+  for (const char* value : {"", "f", "0", "0.00", "-0", "0e-20"}) EXPECT_FALSE(asks_to_pause(value)) << value;
+  for (const char* value : {"t", "0.01", "-1", "0 left", "NaN"}) EXPECT_TRUE(asks_to_pause(value)) << value;
+}
+
 TEST(Pace, ABurstOfWalIsPaidForByAPause) {
   WalBudget budget(100);
   budget.add(0, std::chrono::hours{1});  // idle time is not saved up

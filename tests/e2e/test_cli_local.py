@@ -222,6 +222,33 @@ class Redo(ProjectTest):
         self.ends(0, project.run("backfill", "run"))
         self.assertEqual(project.states(), [("0001", "applied"), ("0002", "applied")])
 
+    def test_another_branchs_file_is_not_reverted(self) -> None:
+        for postgres in (False, True):
+            with self.subTest(postgres=postgres):
+                project = self.applied(postgres)
+                (project.dir / "0002_notes.sql").unlink()
+                project.site.write(m0002_posts="CREATE TABLE posts (id int);\n-- syzygy:down\nDELETE FROM users;")
+                self.assertNotIn("redo", self.ends(65, project.run(*LOCAL)).err)
+                self.ends(65, project.run("redo"), "it was applied as 0002_notes")
+                self.assertEqual(project.sql("SELECT users.id, notes.id FROM users, notes"), [(1, 2)])
+
+    def test_a_file_that_was_applied_empty_is_not_undone(self) -> None:
+        project = self.project(m0001_users=USERS, m0002_notes="-- to be written\n")
+        self.ends(0, project.run(*LOCAL))
+        project.site.write(m0002_notes=NOTES)
+        self.ends(0, project.shell(self.suggestion(self.ends(65, project.run(*LOCAL)), "redo")))
+        self.assertEqual(project.sql("SELECT id FROM notes"), [])
+
+    def test_the_last_migration_is_the_one_that_was_applied_last(self) -> None:
+        project = self.project(m0001_users=USERS, m0003_notes=NOTES)
+        self.ends(0, project.run(*LOCAL))
+        project.sql("INSERT INTO notes (id) VALUES (2)")
+        project.site.write(m0002_posts=NOTES.replace("notes", "posts"))
+        self.ends(0, project.run(*LOCAL, "--allow-out-of-order"))
+        project.site.write(m0002_posts=NOTES.replace("notes", "posts").replace("id int", "title text"))
+        self.ends(0, project.shell(self.suggestion(self.ends(65, project.run(*LOCAL)), "redo")), "1 reverted, 1 applied")
+        self.assertEqual((project.sql("SELECT title FROM posts"), project.sql("SELECT id FROM notes")), ([], [(2,)]))
+
     def test_with_nothing_applied(self) -> None:
         project = self.project(m0001_users=USERS)
         self.ends(0, project.shell(self.suggestion(self.ends(65, project.run("redo")), "migrate")), "1 applied")

@@ -4,6 +4,7 @@ syzygy_test(migration_plan_test LINK syzygy_migration_plan
 target_link_libraries(migration_plan_test PRIVATE pg_query SQLite::SQLite3)
 
 syzygy_test(migration_order_test LINK syzygy_migration_plan SOURCES tool_order_test.cpp)
+syzygy_test(migration_backfill_test LINK syzygy_migration_plan SOURCES backfill_dependents_test.cpp)
 syzygy_test(migration_dump_test LINK syzygy_migration_sql SOURCES copy_rows_test.cpp)
 
 syzygy_test(migration_truth_test WHOLE LABELS servers LINK syzygy_migration_stage syzygy_test_support

@@ -24,10 +24,15 @@ int run_command(const Context& context, const RedoArgs&) {
     if (!snapshot.recent.empty() && snapshot.recent.front().direction == Direction::kDown) {
       just_reverted = snapshot.recent.front().id;
     }
-    PlanRequest request = plan_request(context.settings);
-    if (!snapshot.backfills.empty()) request.backfills = migration::incomplete_backfills(snapshot);
-    auto plan = make_redo_plan(opened->directory(), migration::applied_steps(snapshot), just_reverted, request);
+    const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+    const AppliedStep* last = last_applied(applied);
+    const auto then = last != nullptr ? opened->target().local_step(*last) : std::nullopt;
+    if (!then) return std::unexpected(then.error());
+    auto plan = make_redo_plan(opened->directory(), applied, *then, just_reverted, plan_request(context.settings));
     if (!plan) plan.error().message = opened->in_tool_syntax(plan.error().message);
+    if (auto runs = plan ? opened->default_schema().check(*plan) : Result<void>{}; !runs) {
+      return std::unexpected(runs.error());
+    }
     return plan;
   });
 }

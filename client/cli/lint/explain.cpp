@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/lint/exposed_down.h"
 #include "client/cli/output/exit_codes.h"
 #include "migration/rules/page.h"
 #include "verify/findings.h"
@@ -24,7 +25,7 @@ int run_command(const Context& context, const ExplainArgs& args) {
     std::fputs(text.c_str(), stdout);
     return kExitOk;
   }
-  const Rule* rule = find_rule(wanted);
+  const Rule* rule = wanted == kExposedDown.id ? &kExposedDown : find_rule(wanted);
   if (rule == nullptr) {
     return fail(context, kExitUsage,
                 "unknown rule \"" + printable(wanted) + "\"; run syzygy explain without arguments to list the rules");

@@ -11,6 +11,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/directory.h"
+#include "client/cli/lint/exposed_down.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/report.h"
 #include "client/cli/output/exit_codes.h"
@@ -218,8 +219,14 @@ int run_command(const Context& context, const LintArgs& args) {
     if (changed && !changed->contains(fs::path(finding->file).lexically_relative(directory).string())) continue;
     report.findings.push_back(std::move(*finding));
   }
+  for (std::size_t i = 0; i < migrations.size(); ++i) {
+    auto finding = selected[i] ? find_exposed_down(listing->format, migrations[i]) : std::nullopt;
+    if (finding) report.findings.push_back(std::move(*finding));
+  }
   Presentation presentation;
-  const auto speaks_of_ours = [](const Finding& finding) { return finding.safe.contains(kOutsideMark); };
+  const auto speaks_of_ours = [](const Finding& finding) {
+    return finding.safe.contains(kOutsideMark) || finding.safe.contains(kDownMark);
+  };
   if (std::ranges::any_of(report.findings, speaks_of_ours)) {
     presentation.format = listing->format;
     for (Finding& finding : report.findings) {

@@ -14,6 +14,7 @@
 #include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/driver.h"
 #include "client/cli/run/release_verdict.h"
+#include "migration/plan/single_step.h"
 #include "migration/plan/stage_order.h"
 
 namespace syzygy::cli {
@@ -135,7 +136,11 @@ class DirectRun {
     if (!snapshot) return direct_end(snapshot.error());
     const auto plan = planner_(*snapshot);
     if (!plan) return direct_end(plan.error());
-    if (!plan->steps.empty()) return std::nullopt;
+    if (!plan->steps.empty()) {
+      // The notes only refine `redo`. A role that may not write them can still migrate.
+      if (s_.local) static_cast<void>(migrations_.target().note_local_steps(plan->steps));
+      return std::nullopt;
+    }
     Ended ended = direct_end(
         kExitOk, plan->held_back.empty() ? "nothing to do: no migration is pending" : direct_summary(s_, *plan));
     ended.outcome = "nothing_pending";
@@ -223,9 +228,14 @@ class DirectRun {
 };
 
 // Whether the error is that the last applied migration was edited.
-bool is_edit_of_last(const Error& error, const migration::Snapshot& snapshot) {
-  return error.reason == "STEP_CHANGED" &&
-         same_id(StepId{error.metadata.at("id")}, migration::applied_steps(snapshot).back().id);
+bool is_edit_of_last(const Error& error, const migration::Snapshot& snapshot, Migrations& migrations) {
+  const std::vector<AppliedStep> applied = migration::applied_steps(snapshot);
+  const AppliedStep* last = last_applied(applied);
+  if (error.reason != "STEP_CHANGED" || last == nullptr || !same_id(StepId{error.metadata.at("id")}, last->id)) {
+    return false;
+  }
+  const auto then = migrations.target().local_step(*last);
+  return then && !is_another_migration(*find_migration(migrations.directory(), last->id), *last, *then);
 }
 
 }  // namespace
@@ -250,7 +260,7 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
   bool is_first_plan = true;
   return run_direct(context, migrations, args, [&](const migration::Snapshot& snapshot) -> Result<MigrationPlan> {
     auto plan = migrations.plan(snapshot, flags);
-    if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot)) {
+    if (!plan && context.settings.local && is_edit_of_last(plan.error(), snapshot, migrations)) {
       plan.error().message += "\nTo revert it and apply the new version, run: " + suggest(suggested::kRedo, flags);
     }
     if (!plan) return plan;

@@ -184,6 +184,11 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   auto target = migration::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());
   migrations.target_ = std::move(*target);
+  if (project.format == kFlyway.name && migrations.options_.schemas.first.empty()) {
+    auto check = DefaultSchemaCheck::read(*migrations.target_, settings, source, migrations.directory_);
+    if (!check) return std::unexpected(check.error());
+    migrations.default_schema_ = std::move(*check);
+  }
   const auto shares = [](const Migration& one) { return !one.number.empty() && one.id.value != one.number; };
   if (std::ranges::any_of(migrations.directory_, shares)) {  // not every command goes on to plan
     const auto snapshot = migrations.target_->snapshot();
@@ -200,7 +205,13 @@ Result<MigrationPlan> Migrations::plan(const migration::Snapshot& snapshot, cons
   request.command_flags = flags;
   request.first_deployment = snapshot.first_deployment;
   request.backfills = migration::incomplete_backfills(snapshot);
+  if (may_wait_for_backfill(directory_, applied, *request.backfills)) {
+    auto definitions = target_->definitions();
+    if (!definitions) return std::unexpected(definitions.error());
+    request.definitions = std::move(*definitions);
+  }
   auto plan = make_plan(directory_, applied, request);
+  if (auto runs = plan ? default_schema_.check(*plan) : Result<void>{}; !runs) return std::unexpected(runs.error());
   const auto queues = [](const PlannedStep& step) { return step.backfill && step.backfill->background; };
   seen_.incomplete |= !snapshot.backfills.empty() || (plan && std::ranges::any_of(plan->steps, queues));
   seen_.waiting |= plan && !plan->waiting.empty();

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/settings.h"
+#include "client/cli/run/default_schema.h"
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
 
@@ -59,6 +60,7 @@ class Migrations {
   [[nodiscard]] std::string describe() const { return target_->describe(); }
   [[nodiscard]] std::vector<migration::KnownStep> known() const { return migration::known_steps(directory_); }
   [[nodiscard]] const std::vector<Migration>& directory() const { return directory_; }
+  [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
   // The failure's message for this process's user, with the command that records a migration that was run by hand.
@@ -73,6 +75,7 @@ class Migrations {
   PlanRequest request_;
   migration::TargetOptions options_;
   std::string format_;
+  DefaultSchemaCheck default_schema_;
   SeenBackfills seen_;
   bool history_empty_ = false;  // when it was last read
 };

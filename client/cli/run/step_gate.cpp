@@ -8,7 +8,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/run/migrations.h"
 #include "db/pacing.h"
-#include "migration/plan/backfills.h"
+#include "migration/plan/backfill_dependents.h"
 
 namespace syzygy::cli {
 namespace {
@@ -36,6 +36,16 @@ bool can_yield(const PlannedStep& step, const migration::Progress& progress) {
   using Kind = migration::Progress::Kind;
   if (progress.kind == Kind::kBackfill) return true;
   return step.step.atomic && (progress.kind == Kind::kLockTimeout || progress.kind == Kind::kBlocked);
+}
+
+Definitions definitions_of(Dialect dialect, std::span<const Migration> migrations) {
+  Definitions definitions(dialect);
+  for (const Migration& migration : migrations) {
+    const auto statements = statements_of(dialect, migration.up);
+    if (!statements) continue;
+    for (const Statement& statement : *statements) definitions.add(statement.text);
+  }
+  return definitions;
 }
 
 }  // namespace
@@ -76,13 +86,15 @@ std::vector<StepId> GatedTarget::backfills_before(const PlannedStep& step) const
   std::vector<StepId> found;
   if (own == nullptr || step.step.direction == Direction::kDown) return found;
   const Dialect dialect = dialect_of(context_.settings);
+  std::optional<Definitions> definitions;
   for (const Migration& earlier : std::span(directory_.data(), own) | std::views::reverse) {
     if (!earlier.up.backfill || found.size() == kAfterBackfillsMax) continue;
     const auto statements = statements_of(dialect, earlier.up);
     if (!statements || statements->empty()) continue;
+    if (!definitions) definitions = definitions_of(dialect, {directory_.data(), own + 1});
     BackfillDependents dependents;
-    dependents.add(dialect, earlier.id, statements->front().text, earlier.up.backfill->by);
-    if (dependents.find(dialect, *own, step.statements, step.analyses)) found.push_back(earlier.id);
+    dependents.add(earlier.id, statements->front().text, earlier.up.backfill->by, *definitions);
+    if (dependents.find(*own, step.statements, step.analyses, *definitions)) found.push_back(earlier.id);
   }
   return found;
 }

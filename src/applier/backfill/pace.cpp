@@ -1,6 +1,7 @@
 #include "applier/backfill/pace.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 
 namespace syzygy::migration {
@@ -47,7 +48,10 @@ void WalBudget::add(std::uint64_t bytes, Micros took) {
 }
 
 bool asks_to_pause(std::string_view value) {
-  return !value.empty() && value != "f" && value != "false" && value != "0";
+  double number = 0;
+  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
+  if (error == std::errc() && end == value.data() + value.size()) return number != 0;
+  return !value.empty() && value != "f" && value != "false";
 }
 
 }  // namespace syzygy::migration

@@ -11,6 +11,7 @@
 #include "db/postgres/advice.h"
 #include "db/postgres/backfilling.h"
 #include "db/postgres/ddl_guard.h"
+#include "db/postgres/definitions.h"
 #include "db/postgres/doctor.h"
 #include "db/postgres/locks.h"
 #include "db/postgres/recovery.h"
@@ -242,6 +243,9 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     for (const Row& row : *rows) things.push_back({row[0], row[1], row[2] == "t"});
     return things;
   }
+
+  [[nodiscard]] Query definitions() const override { return definitions_query(); }
+  [[nodiscard]] Query default_schema() const override { return {"select pg_catalog.current_schema()"}; }
 
   // ---- DdlGuarding
 

@@ -354,6 +354,9 @@ class SqliteDriver final : public Driver {
     return things;
   }
 
+  [[nodiscard]] Query definitions() const override { return {"select sql from sqlite_master where sql is not null"}; }
+  [[nodiscard]] Query default_schema() const override { return {"select 'main'"}; }
+
   std::string advice(const SqlError& error) override {
     if (error.kind != SqlError::Kind::kReadOnly) return "";
     if (address_.open == address::Sqlite::Open::kReadOnly) {

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -40,30 +38,5 @@ std::string edited_backfill_text(const StepId& id, const CommandFlags& flags);
 
 // The error for a revert that includes a backfill which is neither complete nor cancelled.
 Error cannot_revert_backfill(const StepId& id, const CommandFlags& flags);
-
-// Finds the migrations that must wait until a background backfill is complete.
-class BackfillDependents {
- public:
-  // `key` is empty if the database has not chosen one yet.
-  void add(Dialect dialect, const StepId& id, std::string_view statement, std::vector<std::string> key);
-  [[nodiscard]] bool empty() const { return backfills_.empty(); }
-
-  struct Dependency {
-    StepId backfill;
-    std::string why;  // "it drops or changes column price"
-  };
-  // `-- syzygy:depends` overrides the inference, except for drops, renames and constraints.
-  [[nodiscard]] std::optional<Dependency> find(Dialect dialect, const Migration& migration,
-                                               std::span<const Statement> statements,
-                                               std::span<const Analysis> analyses) const;
-
- private:
-  struct Entry {
-    StepId id;
-    BatchedStatement statement;
-    std::vector<std::string> key;
-  };
-  std::vector<Entry> backfills_;
-};
 
 }  // namespace syzygy

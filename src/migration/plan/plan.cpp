@@ -9,7 +9,7 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
-#include "migration/plan/bodies.h"
+#include "migration/plan/backfill_dependents.h"
 #include "migration/plan/footprint.h"
 #include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_question.h"
@@ -54,6 +54,8 @@ std::string named(const StepId& id, const StageDecision& decision) {
   return id.value + " (" + std::string(to_string(decision.stage)) + ", " + decision.why + ")";
 }
 
+bool is_background(const Migration& migration) { return migration.up.backfill && migration.up.backfill->background; }
+
 bool is_repeatable(const StepId& id) { return id.value.starts_with("R__") && id.value.contains('@'); }
 
 // One direction of a migration, split into statements and analysed.
@@ -62,7 +64,6 @@ struct Read : ReadStatements {
   Footprint footprint;  // file_footprint_of(), which decides whether a plan is refused
   // footprint_of(), which decides what a plan leaves out. That is part of its hash, so it stays as it was released.
   Footprint wide_footprint;
-  std::vector<Analysis> effects;  // with_bodies(), if it may have to wait for a backfill
 };
 
 Result<Read> read_script(const PlanRequest& request, const Script& script) {
@@ -70,7 +71,7 @@ Result<Read> read_script(const PlanRequest& request, const Script& script) {
   auto statements = statements_of(dialect, script);
   if (!statements) return std::unexpected(statements.error());
   Read read{
-      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}, {}};
+      read_statements(dialect, std::move(*statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
   auto mode = transaction_mode(dialect, script, read.statements, read.analyses);
   if (!mode) return std::unexpected(mode.error());
@@ -158,11 +159,16 @@ Result<void> check_syntax(const Script& script, const Read& read) {
 class Planner {
  public:
   Planner(const std::vector<Migration>& migrations, const PlanRequest& request)
-      : migrations_(migrations), order_(migrations), replay_(request.quit), request_(request), stage_(request.stage) {}
+      : migrations_(migrations),
+        order_(migrations),
+        replay_(request.quit),
+        request_(request),
+        stage_(request.stage),
+        definitions_(request.dialect) {}
 
   Result<MigrationPlan> make(const std::vector<AppliedStep>& applied) {
     for (const AppliedStep& step : applied) applied_.emplace(step.id, &step);
-    note_backfills();
+    note_backfills(applied);
     if (request_.to && request_.revert_to) {
       return failure(ErrorCode::kInvalidArgument, "PLAN_INVALID",
                      "--to and --revert-to cannot be used together; pass only one");
@@ -200,33 +206,42 @@ class Planner {
  private:
   // --- incomplete backfills
 
-  void note_backfills() {
+  void note_backfills(const std::vector<AppliedStep>& applied) {
     for (const Migration& migration : migrations_) {
       if (!is_background(migration)) continue;
-      if (const auto applied = applied_.find(migration.id); applied != applied_.end()) {
-        backgrounds_.push_back(applied->second);
+      if (const auto step = applied_.find(migration.id); step != applied_.end()) {
+        backgrounds_.push_back(step->second);
       }
     }
     if (!request_.backfills) return;
+    may_wait_ = may_wait_for_backfill(migrations_, applied, *request_.backfills);
+    if (may_wait_) read_definitions();
     for (const IncompleteBackfill& backfill : *request_.backfills) {
       const StepId& id = backfill.step.id;
       incomplete_.emplace(id, &backfill);
       if (!backfill.background) continue;
       const Migration* file = order_.find(id);
-      if (file != nullptr || !backfill.cancelled)
-        dependents_.add(request_.dialect, id, backfill.statement, backfill.key);
+      if (file != nullptr || !backfill.cancelled) dependents_.add(id, backfill.statement, backfill.key, definitions_);
       // An edited file is queued again.
       if (file != nullptr && !file->up.cannot_run && !same_file(backfill.step.content, file->up.content)) {
         applied_.erase(id);
       }
     }
-    may_wait_ = !dependents_.empty() || std::ranges::any_of(migrations_, [&](const Migration& migration) {
-      return is_background(migration) && !applied_.contains(migration.id);
-    });
   }
 
-  static bool is_background(const Migration& migration) {
-    return migration.up.backfill && migration.up.backfill->background;
+  void read_definitions() {
+    if (request_.definitions) {
+      for (const std::string& statement : *request_.definitions) definitions_.add(statement);
+      return;
+    }
+    for (const Migration& migration : migrations_) {
+      if (!applied_.contains(migration.id)) continue;
+      if (const auto statements = statements_of(request_.dialect, migration.up)) define(*statements, definitions_);
+    }
+  }
+
+  static void define(const std::vector<Statement>& statements, Definitions& definitions) {
+    for (const Statement& statement : statements) definitions.add(statement.text);
   }
 
   // Rejects an edit after which some rows would be changed twice, or by two different statements.
@@ -422,7 +437,6 @@ class Planner {
       read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_);
       read.wide_footprint = footprint_of(request_.dialect, read.statements, named, schema_);
     }
-    if (may_wait_) read.effects = with_bodies(request_.dialect, read.statements, named, schema_);
     // Either planning was interrupted, which make() reports, or this is a replaced baseline, whose stage is not needed.
     if (analyses.size() != read.statements.size()) return {};
     if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
@@ -655,7 +669,7 @@ class Planner {
   bool waits_for_backfill(const Pending& pending, const Footprint& footprint) {
     if (!may_wait_) return false;
     const Migration& migration = *pending.migration;
-    auto dependency = dependents_.find(request_.dialect, migration, pending.read.statements, pending.read.effects);
+    auto dependency = dependents_.find(migration, pending.read.statements, pending.read.analyses, definitions_);
     if (const auto obstacle =
             dependency ? std::nullopt : obstacle_of(migration, footprint, waiting_, waiting_.touched_widely)) {
       const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
@@ -676,12 +690,14 @@ class Planner {
     const std::string& statement = step.statements.front().text;
     if (!result_.first_deployment_reason.empty()) {
       BackfillDependents of_this;
-      of_this.add(request_.dialect, step.step.id, statement, step.backfill->by);
+      of_this.add(step.step.id, statement, step.backfill->by, definitions_);
+      Definitions by_then = definitions_;
       return std::ranges::none_of(later, [&](const Pending& one) {
-        return of_this.find(request_.dialect, *one.migration, one.read.statements, one.read.effects).has_value();
+        define(one.read.statements, by_then);
+        return of_this.find(*one.migration, one.read.statements, one.read.analyses, by_then).has_value();
       });
     }
-    dependents_.add(request_.dialect, step.step.id, statement, step.backfill->by);
+    dependents_.add(step.step.id, statement, step.backfill->by, definitions_);
     return true;
   }
 
@@ -690,6 +706,7 @@ class Planner {
     const Migration& migration = *pending.migration;
     const Footprint footprint = std::move(pending.read.footprint);
     const Footprint wide_footprint = std::move(pending.read.wide_footprint);
+    if (may_wait_) define(pending.read.statements, definitions_);
     const bool is_empty = pending.decision.source == StageSource::kNoStatements;
     const auto obstacle =
         obstacle_of(migration, footprint, blocked, is_empty ? blocked.touched_widely : blocked.touched);
@@ -906,6 +923,7 @@ class Planner {
   std::vector<const AppliedStep*> in_order_;  // in the directory's order, without repeatable migrations
   std::optional<std::size_t> start_;          // see begins_with()
   std::map<StepId, const IncompleteBackfill*, IdOrder> incomplete_;
+  Definitions definitions_;        // of the database and the migrations placed so far, if may_wait_
   BackfillDependents dependents_;  // of the background backfills that are queued, or that this plan queues
   Blocked waiting_;                // for those
   bool may_wait_ = false;
@@ -920,6 +938,16 @@ void match_history(std::vector<Migration>& migrations, const std::vector<Applied
   history.reserve(applied.size());
   for (const AppliedStep& step : applied) history.push_back({step.id.value, step.content});
   assign_ids(migrations, history);
+}
+
+bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                           const std::vector<IncompleteBackfill>& incomplete) {
+  const auto is_pending_background = [&](const Migration& migration) {
+    return is_background(migration) &&
+           std::ranges::none_of(applied, [&](const AppliedStep& step) { return same_id(step.id, migration.id); });
+  };
+  return std::ranges::any_of(incomplete, &IncompleteBackfill::background) ||
+         std::ranges::any_of(migrations, is_pending_background);
 }
 
 Result<MigrationPlan> make_plan(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,

@@ -30,6 +30,12 @@ struct AppliedStep {
   std::optional<Stage> stage;  // as recorded; nullopt: adopted from another tool
 };
 
+// What the file of an applied migration was like at the time.
+struct AppliedFile {
+  std::string name;  // "add_email"
+  bool has_statements = true;
+};
+
 struct PlanRequest {
   TargetName target;
   Dialect dialect = Dialect::kPostgres;
@@ -45,6 +51,9 @@ struct PlanRequest {
   CommandFlags command_flags = {};  // for the commands that errors suggest
   // Those of the target. nullopt: the plan is not for an applier, so no backfill is queued and nothing waits for one.
   std::optional<std::vector<IncompleteBackfill>> backfills = {};
+  // The target's schema as CREATE and ALTER statements, from which the reach of a backfill is found. nullopt: it was
+  // not read, and the applied migrations stand in for it.
+  std::optional<std::vector<std::string>> definitions = {};
 };
 
 // One step, with everything needed to apply it.
@@ -90,6 +99,10 @@ struct MigrationPlan {
 
 // Gives migrations that share a number the ids under which they were applied (assign_ids()).
 void match_history(std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied);
+
+// Whether a background backfill is queued or pending. Only then does make_plan() use PlanRequest::definitions.
+bool may_wait_for_backfill(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
+                           const std::vector<IncompleteBackfill>& incomplete);
 
 // REQUIRES: `migrations` as read_directory() gives them, after match_history(); `applied` in the order of the history,
 // followed by the queued backfills. Errors: kFailedPrecondition or kInvalidArgument; reasons STEP_CHANGED,

@@ -41,44 +41,77 @@ Result<MigrationPlan> plan_only_up(const std::vector<Migration>& migrations, con
   return plan;
 }
 
-const Migration* last_applied(const DirectoryOrder& order, const std::vector<AppliedStep>& applied) {
-  const Migration* last = nullptr;
-  for (const AppliedStep& step : applied) {
-    const Migration* found = order.find(step.id);
-    if (found != nullptr && !found->repeatable && (last == nullptr || found > last)) last = found;
+// The plan that reverts that migration alone, whatever its file now contains.
+Result<MigrationPlan> plan_only_down(std::vector<Migration> migrations, const std::vector<AppliedStep>& applied,
+                                     std::size_t index, bool has_effects, const PlanRequest& request) {
+  Migration& migration = migrations[index];
+  if (!has_effects) {
+    migration.down.emplace();
+    migration.down->path = migration.up.path;
+    migration.down->content = sha256_hex("");
   }
-  return last;
+  // Neither the later migrations nor those that were squashed away are reverted.
+  const DirectoryOrder order(migrations);
+  std::vector<AppliedStep> up_to_it;
+  for (const AppliedStep& step : applied) {
+    const Migration* file = order.find(step.id);
+    if (file == nullptr || file > &migration) continue;
+    up_to_it.push_back({step.id, file == &migration ? "" : step.content, step.stage});
+  }
+  PlanRequest down = without_range(request);
+  down.revert_to = index == 0 ? StepId{"zero"} : migrations[index - 1].id;
+  return make_plan(migrations, up_to_it, down);
+}
+
+std::unexpected<Error> file_is_gone(const AppliedStep& step, const std::optional<AppliedFile>& then,
+                                    const Migration* instead) {
+  const std::string name = step.id.value + (then && !then->name.empty() ? "_" + legible(then->name) : "");
+  return failure(
+      ErrorCode::kFailedPrecondition, "REVERT_NOT_IN_DIRECTORY",
+      "migration " + step.id.value + " must be reverted, but " +
+          (instead == nullptr ? "it is not in this directory"
+                              : "it was applied as " + name + ", and " + instead->up.path + " is another migration") +
+          ". Nothing was reverted. Revert it from the branch that has " + name +
+          (instead == nullptr ? "" : ", or restore that name if the file was only renamed and edited"),
+      {{"id", step.id.value}});
 }
 
 }  // namespace
 
+const AppliedStep* last_applied(const std::vector<AppliedStep>& applied) {
+  const auto last = std::find_if(applied.rbegin(), applied.rend(),
+                                 [](const AppliedStep& step) { return !step.id.value.starts_with("R__"); });
+  return last == applied.rend() ? nullptr : &*last;
+}
+
+bool is_another_migration(const Migration& file, const AppliedStep& applied, const std::optional<AppliedFile>& then) {
+  return then && then->has_statements && then->name != file.name && !same_file(applied.content, file.up.content);
+}
+
 Result<MigrationPlan> make_redo_plan(const std::vector<Migration>& migrations, std::vector<AppliedStep> applied,
-                                     const std::optional<StepId>& just_reverted, const PlanRequest& request) {
+                                     const std::optional<AppliedFile>& then, const std::optional<StepId>& just_reverted,
+                                     const PlanRequest& request) {
   if (const Migration* reverted = just_reverted ? find_migration(migrations, *just_reverted) : nullptr) {
     return plan_only_up(migrations, applied, *reverted, request);
   }
-  const DirectoryOrder order(migrations);
-  const Migration* last = last_applied(order, applied);
-  if (last == nullptr) {
+  const AppliedStep* row = last_applied(applied);
+  if (row == nullptr) {
     return failure(ErrorCode::kFailedPrecondition, "NOTHING_APPLIED",
                    "no migration of this directory is applied, so there is nothing to redo. To apply them, run: " +
                        suggest(suggested::kMigrate, request.command_flags));
   }
-  const auto row = std::ranges::find_if(applied, has_id(last->id));
-  row->content.clear();  // not compared
-  // Files that were squashed away must not be reverted. One that was applied later blocks the revert.
-  const auto is_gone = [&](const AppliedStep& step) { return order.find(step.id) == nullptr; };
-  applied.erase(std::remove_if(applied.begin(), row, is_gone), row);
+  const Migration* last = find_migration(migrations, row->id);
+  if (last == nullptr || is_another_migration(*last, *row, then)) return file_is_gone(*row, then, last);
 
-  PlanRequest down = without_range(request);
-  down.revert_to = last == migrations.data() ? StepId{"zero"} : (last - 1)->id;
-  auto revert = make_plan(migrations, applied, down);
+  const bool has_effects = then ? then->has_statements : row->content != sha256_hex("");
+  auto revert =
+      plan_only_down(migrations, applied, static_cast<std::size_t>(last - migrations.data()), has_effects, request);
   if (!revert && revert.error().reason != "DOWN_MISSING") return revert;
   // The second half is planned before the first runs, so that a mistake in the file reverts nothing.
   std::erase_if(applied, has_id(last->id));
   auto again = plan_only_up(migrations, applied, *last, request);
   if (!again) return again;
-  if (!revert || (revert->steps.back().statements.empty() && !again->steps.front().statements.empty())) {
+  if (!revert || (has_effects && revert->steps.back().statements.empty() && !again->steps.front().statements.empty())) {
     return failure(ErrorCode::kFailedPrecondition, "DOWN_MISSING",
                    last->up.path + ": migration " + last->id.value +
                        " has no down migration, so it cannot be redone. Write the statements that undo it in the "

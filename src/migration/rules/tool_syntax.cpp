@@ -38,9 +38,23 @@ constexpr std::array kNoTransactionSyntax = {
     NoTransactionSyntax{"supabase", "-- alone in its file, which then runs outside of a transaction", "", false},
 };
 
-}  // namespace
+// Replaces the parenthesis, or else the rest of the sentence, that recommends our down section.
+std::string without_down_mark(std::string_view format, std::string advice) {
+  const std::size_t mark = advice.find(kDownMark);
+  if (mark == std::string::npos || (format != "drizzle" && format != "supabase")) return advice;
+  const bool has_files = format == "drizzle";
+  if (const auto close = advice.find(')', mark); mark > 0 && advice[mark - 1] == '(' && close != std::string::npos) {
+    return advice.replace(mark, close - mark, has_files ? "a file NAME.down.sql beside it" : "Supabase has none");
+  }
+  const std::size_t below = advice.find("below " + std::string(kDownMark));
+  if (below == std::string::npos) return advice;
+  const std::size_t end = std::min({advice.find(". ", mark), advice.find(", and", mark), advice.size()});
+  return advice.replace(
+      below, end - below,
+      has_files ? "in a file NAME.down.sql beside it" : "outside this directory, since Supabase has none");
+}
 
-std::string in_words_of(std::string_view format, std::string_view advice) {
+std::string with_own_outside_mark(std::string_view format, std::string_view advice) {
   const auto words = std::ranges::find(kNoTransactionSyntax, format, &NoTransactionSyntax::format);
   std::string said;
   while (!advice.empty()) {
@@ -60,6 +74,12 @@ std::string in_words_of(std::string_view format, std::string_view advice) {
     (said += '\n') += words->below;
   }
   return said;
+}
+
+}  // namespace
+
+std::string in_words_of(std::string_view format, std::string_view advice) {
+  return without_down_mark(format, with_own_outside_mark(format, advice));
 }
 
 }  // namespace syzygy

@@ -1,0 +1,18 @@
+// exposed_down.h - finds down migrations that the directory's own tool would run as if they were up migrations. Pure.
+//
+// The rule concerns a file's place in a format rather than its SQL, so it is not among all_rules().
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "migration/rules/linter.h"
+#include "migration/source/source.h"
+
+namespace syzygy::cli {
+
+extern const Rule kExposedDown;
+
+std::optional<Finding> find_exposed_down(std::string_view format, const Migration& migration);
+
+}  // namespace syzygy::cli

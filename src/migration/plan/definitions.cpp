@@ -1,0 +1,216 @@
+#include "migration/plan/definitions.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <utility>
+
+#include "migration/sql/tokens.h"
+
+namespace syzygy {
+
+class Definitions::Reader {
+ public:
+  Reader(Definitions& into, std::string_view statement)
+      : into_(into), statement_(statement), tokens_(into.dialect_, statement) {}
+
+  void read() {
+    const Range all{0, tokens_.size()};
+    if (!tokens_.is_any(0, {"CREATE", "ALTER"})) return;
+    const std::size_t kind =
+        find(all, {"TABLE", "VIEW", "FUNCTION", "PROCEDURE", "TRIGGER", "RULE", "TYPE", "DOMAIN", "INDEX", "POLICY"});
+    Range rest{kind + 1, all.end};
+    const std::string name = take_name(rest);
+    if (name.empty()) return;
+    if (tokens_[rest.begin].is("RENAME") && tokens_[rest.begin + 1].is("TO")) {
+      relate(name, name_at(rest.begin + 2));
+    } else if (tokens_[kind].is("TABLE")) {
+      read_table(name, rest);
+    } else if (tokens_.is_any(kind, {"TYPE", "DOMAIN"})) {
+      into_.code_[name].push_back({NamedCode::Kind::kType, text(rest)});
+    } else if (tokens_[0].is("CREATE")) {
+      read_created(tokens_[kind], name, rest);
+    }
+  }
+
+ private:
+  struct Range {
+    std::size_t begin = 0;
+    std::size_t end = 0;
+  };
+
+  // The first of the keywords outside parentheses, or range.end.
+  [[nodiscard]] std::size_t find(Range range, std::initializer_list<std::string_view> keywords) const {
+    for (int depth = 0; range.begin < range.end; ++range.begin) {
+      if (depth == 0 && tokens_.is_any(range.begin, keywords)) return range.begin;
+      depth += tokens_.nesting(range.begin);
+    }
+    return range.end;
+  }
+
+  [[nodiscard]] std::string text(Range range) const {
+    if (range.begin >= range.end) return "";
+    const std::size_t offset = tokens_[range.begin].offset;
+    return std::string(statement_.substr(offset, tokens_[range.end - 1].end() - offset));
+  }
+
+  [[nodiscard]] std::string name_at(std::size_t i) const {
+    Range range{i, tokens_.size()};
+    return take_name(range);
+  }
+
+  // Empty if the range does not begin with a name. SQLite also accepts a string.
+  std::string take_name(Range& range) const {
+    while (tokens_.is_any(range.begin, {"IF", "NOT", "EXISTS", "ONLY", "CONCURRENTLY"})) ++range.begin;
+    if (range.begin >= range.end) return "";
+    std::string name = tokens_.is_name(range.begin) ? tokens_.qualified_name(range.begin).name
+                                                    : string_value(tokens_[range.begin]).value_or("");
+    ++range.begin;
+    return name;
+  }
+
+  // The contents of the parentheses that open at `open`; empty if none do.
+  [[nodiscard]] Range inside(std::size_t open) const {
+    if (tokens_[open].kind != LexemeKind::kOpen) return {open, open};
+    std::size_t close = open + 1;
+    for (int depth = 0; close < tokens_.size() && depth + tokens_.nesting(close) >= 0; ++close) {
+      depth += tokens_.nesting(close);
+    }
+    return {open + 1, close};
+  }
+
+  [[nodiscard]] std::set<std::string> names_in(Range range) const {
+    std::set<std::string> names;
+    for (std::size_t i = range.begin; i < range.end; ++i) {
+      if (tokens_.is_name(i)) names.insert(tokens_.name(i));
+    }
+    return names;
+  }
+
+  void relate(const std::string& one, const std::string& other) {
+    into_.relatives_[one].push_back(other);
+    into_.relatives_[other].push_back(one);
+  }
+
+  void read_created(const Lexeme& kind, const std::string& name, Range rest) {
+    const auto table_after = [&](std::string_view keyword) -> std::vector<TablePart>& {
+      return into_.parts_[name_at(find(rest, {keyword}) + 1)];
+    };
+    if (kind.is("VIEW")) into_.code_[name].push_back({NamedCode::Kind::kView, text(rest)});
+    if (kind.is("FUNCTION") || kind.is("PROCEDURE")) read_routine(name, rest);
+    if (kind.is("TRIGGER")) read_trigger(name, rest);
+    if (kind.is("RULE")) table_after("TO").push_back({TablePart::Kind::kRule, name});
+    if (kind.is("INDEX") && tokens_[1].is("UNIQUE")) table_after("ON").push_back({TablePart::Kind::kConstraint, name});
+  }
+
+  void read_routine(const std::string& name, Range rest) {
+    const std::size_t keyword = find(rest, {"LANGUAGE"});
+    const std::string language = keyword == rest.end ? "sql" : name_at(keyword + 1);
+    const std::string code = text(rest);
+    into_.code_[name].push_back({NamedCode::Kind::kRoutine, code + ";" + strings_in(into_.dialect_, code),
+                                 language == "sql" || language == "plpgsql"});
+  }
+
+  void read_trigger(const std::string& name, Range rest) {
+    const Range events{rest.begin, find(rest, {"ON"})};
+    const auto has = [&](std::string_view event) { return find(events, {event}) < events.end; };
+    rest.begin = events.end + 1;
+    const std::string table = take_name(rest);
+    const std::size_t execute = into_.dialect_ == Dialect::kPostgres ? find(rest, {"EXECUTE"}) : rest.end;
+    TablePart trigger{TablePart::Kind::kTrigger,
+                      name,
+                      text({rest.begin, execute}),
+                      {has("INSERT"), has("UPDATE"), has("DELETE") || has("TRUNCATE")}};
+    if (execute < rest.end) {
+      trigger.function = name_at(execute + 2);
+      trigger.code += "; " + strings_in(into_.dialect_, text({execute, rest.end}));  // arguments often name columns
+    }
+    into_.parts_[table].push_back(std::move(trigger));
+  }
+
+  void read_table(const std::string& table, Range rest) {
+    if (const std::size_t at = find(rest, {"PARTITION"}); at < rest.end && !tokens_[at + 1].is("BY")) {
+      relate(table, name_at(tokens_[at + 1].is("OF") ? at + 2 : at + 1));
+    }
+    if (const std::size_t at = find(rest, {"INHERIT", "INHERITS"}); at < rest.end) {
+      if (tokens_[at].is("INHERIT")) relate(table, name_at(at + 1));
+      for (const std::string& parent : names_in(inside(at + 1))) relate(table, parent);
+    }
+    const Range list = tokens_[0].is("CREATE") ? inside(rest.begin) : rest;
+    std::size_t begin = list.begin;
+    int depth = 0;
+    for (std::size_t i = begin; i <= list.end; depth += tokens_.nesting(i++)) {
+      if (i == list.end || (depth == 0 && tokens_[i].text == ","))
+        read_element(table, {std::exchange(begin, i + 1), i});
+    }
+  }
+
+  // A column or constraint of CREATE TABLE, or a command of ALTER TABLE.
+  void read_element(const std::string& table, Range range) {
+    const bool renames = tokens_[0].is("ALTER") && tokens_[range.begin].is("RENAME");
+    if (tokens_[0].is("ALTER") && !tokens_.is_any(range.begin++, {"ADD", "ALTER", "RENAME"})) return;
+    if (tokens_[range.begin].is("COLUMN")) ++range.begin;
+    TablePart part{TablePart::Kind::kConstraint, ""};
+    if (!tokens_.is_any(range.begin, {"CONSTRAINT", "CHECK", "FOREIGN", "PRIMARY", "UNIQUE"})) {
+      part.name = take_name(range);
+      const std::size_t as = find(range, {"AS"});
+      const bool computed = renames || (as < range.end && tokens_[as + 1].kind == LexemeKind::kOpen);
+      part.kind = computed ? TablePart::Kind::kGeneratedColumn : TablePart::Kind::kColumn;
+    }
+    const std::size_t references = find(range, {"REFERENCES"});
+    if (references < range.end) {
+      const bool of_column = part.kind != TablePart::Kind::kConstraint;
+      read_foreign_key(table, of_column ? std::set{part.name} : names_in(inside(find(range, {"KEY"}) + 1)),
+                       {references + 1, range.end});
+      if (!of_column) return;
+    }
+    part.code = text(range);
+    into_.parts_[table].push_back(std::move(part));
+  }
+
+  void read_foreign_key(const std::string& table, std::set<std::string> columns, Range rest) {
+    using Effect = ForeignKeyLink::Effect;
+    ForeignKeyLink key{table, take_name(rest), std::move(columns)};
+    key.referenced = names_in(inside(rest.begin));
+    const auto effect_of = [&](std::string_view event, Effect cascade) {
+      const std::size_t at = find(rest, {event});
+      if (at == rest.end || !tokens_.is_any(at + 1, {"CASCADE", "SET"})) return Effect::kNone;
+      return tokens_[at + 1].is("SET") ? Effect::kSets : cascade;
+    };
+    key.on_delete = effect_of("DELETE", Effect::kDeletes);
+    key.on_update = effect_of("UPDATE", Effect::kSets);
+    into_.keys_[key.parent].push_back(key);
+    into_.keys_[table].push_back(std::move(key));
+  }
+
+  Definitions& into_;
+  std::string_view statement_;
+  TokenList tokens_;
+};
+
+void Definitions::add(std::string_view statement) {
+  const Lexeme first = Lexer(dialect_, statement).next_visible().value_or(Lexeme{});
+  if (first.is("CREATE") || first.is("ALTER")) Reader(*this, statement).read();
+  if (!first.is("DO")) return;
+  const std::string body = strings_in(dialect_, statement);
+  const TokenList tokens(dialect_, body);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].is("EXECUTE")) Reader(*this, string_value(tokens[i + 1]).value_or("")).read();
+    if (!tokens.is_any(i, {"CREATE", "ALTER"})) continue;
+    const std::size_t begin = tokens[i].offset;
+    while (i + 1 < tokens.size() && tokens[i + 1].kind != LexemeKind::kSemicolon) ++i;
+    Reader(*this, std::string_view(body).substr(begin, tokens[i].end() - begin)).read();
+  }
+}
+
+std::string strings_in(Dialect dialect, std::string_view sql) {
+  std::string all;
+  Lexer lexer(dialect, sql);
+  while (const auto token = lexer.next_visible()) {
+    if (token->kind != LexemeKind::kString) continue;
+    // string_value() does not decode E'...', which is read as written.
+    all += string_value(*token).value_or(std::string(token->text.substr(2, token->text.size() - 3))) + "\n;";
+  }
+  return all;
+}
+
+}  // namespace syzygy
