@@ -91,12 +91,15 @@ select provolatile = 'v', case when lanname in ('sql', 'plpgsql') and pronamespa
 from pg_catalog.pg_proc p join pg_catalog.pg_language l on l.oid = prolang where proname = $1)";
 
 // A role without pg_read_all_stats sees a row of NULLs for each standby. A standby that has caught up shows its last
-// lag for a while, and one that is still catching up shows none.
+// lag for a while, and one that is still catching up shows none. replay_lag changes only when a standby replies, so one
+// that has not acknowledged what it was sent lags at least by its silence.
 constexpr const char* kLagQuery = R"(
 select pg_catalog.count(*) filter (where state is null), pg_catalog.count(replay_lsn),
   pg_catalog.count(*) filter (where state = 'catchup' and replay_lag is null),
-  (extract(epoch from pg_catalog.max(replay_lag) filter (where replay_lsn < pg_catalog.pg_current_wal_flush_lsn()))
-   * 1000)::bigint, pg_catalog.quote_ident(current_user)
+  (extract(epoch from pg_catalog.max(greatest(replay_lag,
+     case when write_lsn < sent_lsn then pg_catalog.now() - reply_time end))
+   filter (where replay_lsn < pg_catalog.pg_current_wal_flush_lsn())) * 1000)::bigint,
+  pg_catalog.quote_ident(current_user)
 from pg_catalog.pg_stat_replication)";
 
 constexpr const char* kCopyPrivileges = R"(declare granted record; begin
