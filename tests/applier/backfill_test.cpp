@@ -132,6 +132,17 @@ TEST(Pace, TheBatchFitsItsTimeAtAnyDistance) {
   EXPECT_EQ(settled_size(Micros{50'000}), 10U);
 }
 
+TEST(Pace, AFixedCostDoesNotShrinkTheBatch) {
+  const auto settled = [](Micros fixed, Micros per_row) {
+    BatchSize size({10, 5'000}, Duration{8});
+    for (int i = 0; i < 100; ++i) size.committed(fixed + per_row * static_cast<int>(size.next()), {});
+    return size.next();
+  };
+  EXPECT_THAT(settled(Micros{8'000}, Micros{10}), testing::AllOf(testing::Ge(800U), testing::Le(1'000U)));
+  EXPECT_THAT(settled(Micros{100'000}, Micros{100}), testing::AllOf(testing::Ge(1'000U), testing::Le(1'250U)));
+  EXPECT_EQ(settled(Micros{8'000}, Micros{50'000}), 10U);
+}
+
 TEST(Pace, ALockedRowShrinksTheBatchToOne) {
   BatchSize size({10, 5'000}, Duration{8});
   for (int i = 0; i < 10; ++i) size.conflicted();

@@ -15,19 +15,40 @@ BatchSize::BatchSize(BatchLimits limits, Duration aim)
     : limits_{std::min(limits.min, limits.max), limits.max}, aim_(aim), size_(std::min(kFirst, limits.max)) {}
 
 void BatchSize::committed(Micros took, Duration round_trip) {
+  constexpr std::uint64_t kSmall = 4 * kFirst;
   const Micros worked = std::max(Micros{1}, took - Micros{round_trip});
-  if (worked * 2 < aim_) {
+  if (measuring_) {
+    const Micros per_row = std::max(Micros{0}, *measuring_ - worked) / static_cast<Micros::rep>(size_ - 1);
+    fixed_ = std::clamp(worked - per_row, Micros{0}, *measuring_);
+    measuring_.reset();
+  } else if (!fixed_ && worked * 2 > aim_ && size_ > 1 && size_ <= kSmall && limits_.max > kSmall) {
+    measuring_ = worked;
+  } else {
+    if (fixed_) fixed_ = std::min(*fixed_, worked);
+    resize(worked, round_trip);
+  }
+}
+
+// The rows may take as long as the fixed part, so that it is at most half of all the work.
+void BatchSize::resize(Micros worked, Micros round_trip) {
+  const Micros fixed = fixed_.value_or(Micros{0});
+  const Micros aim = std::max(aim_, fixed);
+  const Micros on_rows = worked - fixed;
+  if (on_rows * 2 < aim) {
     size_ *= 2;
-  } else if (worked < aim_) {
+  } else if (on_rows < aim) {
     size_ += size_ / 8 + 1;
-  } else if (worked > aim_ * 5 / 4 + Micros{round_trip} / 4) {  // a long round trip also varies more
-    const std::uint64_t fitting = size_ * aim_.count() / worked.count();
+  } else if (on_rows > aim * 5 / 4 + round_trip / 4) {  // a long round trip also varies more
+    const std::uint64_t fitting = size_ * aim.count() / on_rows.count();
     size_ = std::max({fitting, size_ / 4, std::min(size_, limits_.min)});  // one stall of the machine says little
   }
   size_ = std::min(std::max(size_, std::min(size_ + 1, limits_.min)), limits_.max);
 }
 
-void BatchSize::conflicted() { size_ = std::max<std::uint64_t>(1, size_ / 2); }
+void BatchSize::conflicted() {
+  measuring_.reset();
+  size_ = std::max<std::uint64_t>(1, size_ / 2);
+}
 
 void RateMeter::add(std::uint64_t amount, Micros took) {
   const double weight = std::exp(-seconds_of(took) / seconds_of(kWindow));

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/time.h"
@@ -18,22 +19,29 @@ struct BatchLimits {
 };
 
 // Adapts the size of a batch to the time for which it may keep rows locked.
+//
+// A batch costs a fixed part, such as planning or the scan of another table, and a part per row. Only the second
+// shrinks with the batch. If a small batch is slow, one batch of a single row tells the two apart.
 class BatchSize {
  public:
   static constexpr std::uint64_t kFirst = 16;
 
   BatchSize(BatchLimits limits, Duration aim);
 
-  [[nodiscard]] std::uint64_t next() const { return size_; }
+  [[nodiscard]] std::uint64_t next() const { return measuring_ ? 1 : size_; }
   // `took` includes one round trip, which is no shorter for a smaller batch.
   void committed(Micros took, Duration round_trip);
   // It met a locked row. A smaller batch blocks fewer others while it waits.
   void conflicted();
 
  private:
+  void resize(Micros worked, Micros round_trip);
+
   BatchLimits limits_;
   Micros aim_;
   std::uint64_t size_;
+  std::optional<Micros> measuring_;  // the time of the slow batch, until the single row has been committed
+  std::optional<Micros> fixed_;      // never more than the fastest batch since it was measured
 };
 
 // An average that follows about the last kWindow, including the time spent waiting.
