@@ -66,6 +66,8 @@ class Backfilling {
   virtual Sql<Rows> read(const std::string& settings, const Query& query) = 0;
   // Deferred. Applies the settings to the rest of the transaction. `by_index`: rule out a scan of the whole table.
   virtual Sql<void> apply_settings(const std::string& settings, bool by_index) = 0;
+  // Deferred. Where the database can, it cancels a later statement of the transaction that takes longer.
+  virtual Sql<void> limit_statement_time(Duration max) = 0;
 
   virtual Sql<TableFacts> describe_table(const std::string& settings, const BatchedStatement& statement) = 0;
   virtual Sql<std::vector<Definition>> look_up(const std::string& settings, const BatchedStatement& statement,

@@ -143,6 +143,27 @@ TEST(Pace, AFixedCostDoesNotShrinkTheBatch) {
   EXPECT_EQ(settled(Micros{8'000}, Micros{50'000}), 10U);
 }
 
+TEST(Pace, TheFixedCostIsMeasuredAgainAfterABatchThatSkippedIt) {
+  BatchSize size({10, 5'000}, Duration{8});
+  for (int i = 0; i < 100; ++i) {
+    const bool matches_nothing = i == 1 || i == 40;
+    size.committed(matches_nothing ? Micros{200} : Micros{100'000} + Micros{10} * static_cast<int>(size.next()), {});
+  }
+  EXPECT_EQ(size.next(), 5'000U);
+}
+
+TEST(Pace, OnlyABatchThatCanShrinkHasATimeLimit) {
+  BatchSize size({10, 5'000}, Duration{50});
+  for (int i = 0; i < 20; ++i) size.committed(Micros{100}, {});
+  EXPECT_EQ(size.time_max(), Duration{200});
+  size.overran();
+  EXPECT_EQ(size.next(), 625U);
+  size.overran();
+  size.overran();
+  EXPECT_EQ(size.next(), 10U);
+  EXPECT_EQ(size.time_max(), std::nullopt);
+}
+
 TEST(Pace, ALockedRowShrinksTheBatchToOne) {
   BatchSize size({10, 5'000}, Duration{8});
   for (int i = 0; i < 10; ++i) size.conflicted();

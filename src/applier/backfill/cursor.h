@@ -17,7 +17,8 @@ struct Batch {
   std::string position;    // of the cursor afterwards
   std::uint64_t done = 0;  // rows or pages, afterwards
   std::uint64_t total = 0;
-  bool waits_long = false;  // for a locked row, because a smaller batch would be no better
+  bool waits_long = false;                          // for a locked row, because a smaller batch would be no better
+  std::optional<Duration> time_max = std::nullopt;  // for its statement; set by the loop
 };
 
 class BackfillCursor {

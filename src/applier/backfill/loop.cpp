@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "db/backfilling.h"
 
 namespace syzygy::migration {
 namespace {
@@ -15,6 +16,13 @@ constexpr Duration kShowEvery{200};
 std::string waiting_reason(const BackfillRecord& record) {
   if (record.control != BackfillControl::kPause) return record.throttle.detail;
   return "paused by " + record.changed_by + (record.reason.empty() ? "" : " (" + record.reason + ")");
+}
+
+// An operator's cancellation, or a shorter timeout in the URL, has the same state but comes earlier.
+bool has_overrun(const Batch& batch, const SqlError& error, Duration took) {
+  constexpr std::string_view kQueryCanceled = "57014";
+  return batch.time_max && took >= *batch.time_max && error.kind == SqlError::Kind::kRefused &&
+         error.state == kQueryCanceled;
 }
 
 Micros micros_since(Steady::time_point start) { return std::chrono::duration_cast<Micros>(Steady::now() - start); }
@@ -99,12 +107,21 @@ GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::turn() {
 }
 
 GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::run_batch() {
-  const auto batch = cursor_.next(size_.next());
+  auto batch = cursor_.next(size_.next());
   if (!batch) return std::unexpected(batch.error());
   if (!*batch) return Ending{BackfillEnd::kComplete};
-  if (!(*batch)->waits_long) waiting_->limit = kRowWait;
+  Batch& next = **batch;
+  if (!next.waits_long) {
+    waiting_->limit = kRowWait;
+    next.time_max = size_.time_max();
+  }
   const auto began = Steady::now();
-  if (auto done = commit(&**batch); !done) return std::unexpected(done.error());
+  if (auto done = commit(&next); !done) {
+    if (!has_overrun(next, done.error(), since(began))) return std::unexpected(done.error());
+    db_.rollback();
+    size_.overran();
+    return std::nullopt;
+  }
   const Micros took = micros_since(began);
   waiting_.reset();
   size_.committed(took, db_.latency());
@@ -135,6 +152,7 @@ Sql<void> GuardedTarget::BackfillLoop::commit(const Batch* batch) {
     if (done && setup_.recorded) done = target_.backfills_.write_progress(after);
     if (batch == nullptr) return done;
     if (done && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(waiting_->limit);
+    if (done && batch->time_max) done = db_.backfilling().limit_statement_time(*batch->time_max);
     return done ? cursor_.submit(*batch, setup_.index, waits) : done;
   };
   const Transaction transaction{.points = {"target_batch_before_commit", "target_batch_after_commit"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <utility>
 
 namespace syzygy::migration {
 namespace {
@@ -15,18 +16,25 @@ BatchSize::BatchSize(BatchLimits limits, Duration aim)
     : limits_{std::min(limits.min, limits.max), limits.max}, aim_(aim), size_(std::min(kFirst, limits.max)) {}
 
 void BatchSize::committed(Micros took, Duration round_trip) {
-  constexpr std::uint64_t kSmall = 4 * kFirst;
   const Micros worked = std::max(Micros{1}, took - Micros{round_trip});
   if (measuring_) {
     const Micros per_row = std::max(Micros{0}, *measuring_ - worked) / static_cast<Micros::rep>(size_ - 1);
     fixed_ = std::clamp(worked - per_row, Micros{0}, *measuring_);
-    measuring_.reset();
-  } else if (!fixed_ && worked * 2 > aim_ && size_ > 1 && size_ <= kSmall && limits_.max > kSmall) {
+    resize(*std::exchange(measuring_, std::nullopt), round_trip);
+  } else if (needs_measuring(worked)) {
     measuring_ = worked;
   } else {
     if (fixed_) fixed_ = std::min(*fixed_, worked);
     resize(worked, round_trip);
   }
+}
+
+// A batch that matches no row may skip the fixed part, so the measurement is repeated while the smallest batch is slow.
+bool BatchSize::needs_measuring(Micros worked) const {
+  constexpr std::uint64_t kSmall = 4 * kFirst;
+  if (size_ == 1 || limits_.max <= kSmall) return false;
+  if (!fixed_) return size_ <= kSmall && worked * 2 > aim_;
+  return size_ <= limits_.min && worked - *fixed_ > std::max(aim_, *fixed_);
 }
 
 // The rows may take as long as the fixed part, so that it is at most half of all the work.
@@ -43,6 +51,18 @@ void BatchSize::resize(Micros worked, Micros round_trip) {
     size_ = std::max({fitting, size_ / 4, std::min(size_, limits_.min)});  // one stall of the machine says little
   }
   size_ = std::min(std::max(size_, std::min(size_ + 1, limits_.min)), limits_.max);
+}
+
+std::optional<Duration> BatchSize::time_max() const {
+  constexpr int kOverrunFactor = 4;
+  if (next() <= limits_.min) return std::nullopt;
+  const Micros fixed = fixed_.value_or(Micros{0});
+  return std::max(kOverrunMin, std::chrono::ceil<Duration>(kOverrunFactor * (fixed + std::max(aim_, fixed))));
+}
+
+void BatchSize::overran() {
+  constexpr std::uint64_t kShrinkFactor = 8;
+  size_ = std::max(limits_.min, size_ / kShrinkFactor);
 }
 
 void BatchSize::conflicted() {

@@ -25,16 +25,22 @@ struct BatchLimits {
 class BatchSize {
  public:
   static constexpr std::uint64_t kFirst = 16;
+  static constexpr Duration kOverrunMin{100};  // so that a stall of the machine rarely cancels a batch
 
   BatchSize(BatchLimits limits, Duration aim);
 
   [[nodiscard]] std::uint64_t next() const { return measuring_ ? 1 : size_; }
   // `took` includes one round trip, which is no shorter for a smaller batch.
   void committed(Micros took, Duration round_trip);
+  // After this time the next batch should be cancelled, because a smaller one would be faster. nullopt: none would.
+  [[nodiscard]] std::optional<Duration> time_max() const;
+  // It was cancelled at time_max().
+  void overran();
   // It met a locked row. A smaller batch blocks fewer others while it waits.
   void conflicted();
 
  private:
+  [[nodiscard]] bool needs_measuring(Micros worked) const;
   void resize(Micros worked, Micros round_trip);
 
   BatchLimits limits_;

@@ -154,6 +154,14 @@ Sql<void> PostgresBackfilling::apply_settings(const std::string& settings, bool 
   return db_.write({settings + (by_index ? ", pg_catalog.set_config('enable_seqscan', 'off', true)" : "")});
 }
 
+// A shorter timeout that the URL sets remains.
+Sql<void> PostgresBackfilling::limit_statement_time(Duration max) {
+  return db_.write(
+      {fmt::format("select pg_catalog.set_config('statement_timeout', least({}, nullif(1000 * extract(epoch from "
+                   "pg_catalog.current_setting('statement_timeout')::interval), 0))::bigint::text, true)",
+                   std::min<Duration::rep>(max.count(), INT32_MAX))});
+}
+
 Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings, const BatchedStatement& statement) {
   const std::string table = quoted_name(statement.table);
   const auto all =

@@ -13,6 +13,7 @@ class SqliteBackfilling final : public Backfilling {
   Sql<std::string> current_settings() override;
   Sql<Rows> read(const std::string& settings, const Query& query) override;
   Sql<void> apply_settings(const std::string& settings, bool by_index) override;
+  Sql<void> limit_statement_time(Duration) override { return {}; }
   Sql<TableFacts> describe_table(const std::string& settings, const BatchedStatement& statement) override;
   Sql<std::vector<Definition>> look_up(const std::string& settings, const BatchedStatement& statement,
                                        const std::vector<ObjectName>& relations,
