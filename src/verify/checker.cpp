@@ -7,6 +7,8 @@
 
 #include "db/quote.h"
 #include "migration/sql/lexer.h"
+#include "verify/conflict_target.h"
+#include "verify/row_copies.h"
 
 namespace syzygy::verify {
 namespace {
@@ -14,7 +16,7 @@ namespace {
 using migration::quoted_literal;
 
 constexpr const char* kStatementName = "syzygy_statement";
-constexpr std::string_view kInsufficientPrivilege = "42501";
+constexpr std::string_view kNoMatchingIndex = "42P10";
 constexpr std::string_view kDiscard = "rollback to savepoint syzygy_statement; deallocate syzygy_statement";
 
 // The tables are empty, so the planner must be pushed towards every index that it could use. Its penalties would
@@ -41,6 +43,14 @@ constexpr std::string_view kRequiredColumns =
     "select from pg_catalog.pg_trigger t join pg_catalog.pg_proc p on p.oid = t.tgfoid "
     "where t.tgrelid = c.oid and t.tgtype & 7 = 7 and t.tgenabled in ('O', 'A') and pg_catalog.strpos("
     "pg_catalog.lower(p.prosrc || pg_catalog.encode(t.tgargs, 'escape')), pg_catalog.lower(a.attname)) > 0)";
+
+// The PL/pgSQL row triggers of the tables named $1 for the operation $2. In tgtype, 1 is FOR EACH ROW.
+constexpr std::string_view kRowTriggers =
+    "select t.tgname, pg_catalog.format('%I.%I', n.nspname, c.relname), p.prosrc from pg_catalog.pg_class c "
+    "join pg_catalog.pg_namespace n on n.oid = c.relnamespace join pg_catalog.pg_trigger t on t.tgrelid = c.oid "
+    "join pg_catalog.pg_proc p on p.oid = t.tgfoid join pg_catalog.pg_language l on l.oid = p.prolang "
+    "where c.relname = $1 and l.lanname = 'plpgsql' and t.tgenabled in ('O', 'A') and t.tgtype & 1 = 1 and t.tgtype & "
+    "case $2::text when 'Insert' then 4 when 'Delete' then 8 when 'Update' then 16 else 28 end <> 0";
 
 constexpr std::string_view kIndexDefinitions =
     "select c.relname, pg_catalog.pg_get_indexdef(c.oid) from pg_catalog.pg_index i "
@@ -69,8 +79,11 @@ std::string explain_command(std::string_view text, std::size_t parameters) {
 
 }  // namespace
 
-Checker::Checker(ScratchDatabase& database)
-    : database_(database), session_(*database.session), nested_(session_.in_transaction()) {
+Checker::Checker(ScratchDatabase& database, const SearchPaths& search_paths)
+    : database_(database),
+      search_paths_(search_paths),
+      session_(*database.session),
+      nested_(session_.in_transaction()) {
   run(fmt::format("{}; {}; {}; savepoint syzygy_role", nested_ ? "savepoint syzygy_checks" : "begin",
                   database.reset_settings, kPlannerSettings));
 }
@@ -84,27 +97,52 @@ migration::Sql<void> Checker::end() {
 std::expected<Recorded, Refusal> Checker::record(const workload::WorkloadStatement& statement, bool as_role,
                                                  std::span<const workload::Rename> renames) {
   if (auto refusal = assume(statement.role, as_role)) return std::unexpected(std::move(*refusal));
-  const auto try_prepare = [this](const Preparable& trial) { return prepare(trial); };
-  auto form = repair(statement.text, try_prepare);
+  if (!statement.with_constants.empty()) {
+    if (auto exact = record_text(statement.with_constants); exact && exact->before.plan) {
+      return Recorded{&statement, as_role, std::move(exact->form), std::move(exact->before)};
+    }
+  }
+  auto seen = record_text(statement.text);
   std::string respelled;
-  for (std::string& text : form ? std::vector<std::string>() : workload::respellings(renames, statement.text)) {
-    auto other = repair(text, try_prepare);
+  for (std::string& text : seen ? std::vector<std::string>() : workload::respellings(renames, statement.text)) {
+    auto other = record_text(text);
     if (!other) continue;
-    form = std::move(other);
+    seen = std::move(other);
     respelled = std::move(text);
     break;
   }
+  if (!seen) return std::unexpected(std::move(seen.error()));
+  std::string index = seen->refused_with(kNoMatchingIndex) ? restore_conflict_target(*seen) : "";
+  if (seen->refused_with(kInsufficientPrivilege)) return std::unexpected(*seen->before.plan_refusal);
+  return Recorded{&statement,           as_role,         std::move(seen->form), std::move(seen->before),
+                  std::move(respelled), std::move(index)};
+}
+
+std::expected<Checker::Seen, Refusal> Checker::record_text(const std::string& text) {
+  auto form = repair(text, [this](const Preparable& trial) { return prepare(trial); });
   if (!form) return std::unexpected(std::move(form.error()));
   Observation before = observe(*form, describe());
-  if (before.plan_refusal && before.plan_refusal->state == kInsufficientPrivilege)
-    return std::unexpected(*before.plan_refusal);
-  return Recorded{&statement, as_role, std::move(*form), std::move(before), std::move(respelled)};
+  return Seen{std::move(*form), std::move(before)};
+}
+
+std::string Checker::restore_conflict_target(Seen& seen) {
+  for (const auto& [name, definition] : indexes()) {
+    const auto text = with_constants_of_index(seen.form.text, definition);
+    if (!text) continue;
+    if (auto other = record_text(*text); other && !other->refused_with(kNoMatchingIndex)) {
+      seen = std::move(*other);
+      return name;
+    }
+  }
+  return "";
 }
 
 std::vector<Problem> Checker::recheck(const Recorded& recorded, const IndexDefinitions& earlier) {
   auto refusal = assume(recorded.statement->role, recorded.as_role);
   if (!refusal) refusal = prepare(recorded.form);
-  if (refusal) return {Problem{Problem::Kind::kBroken, refusal->message}};
+  // The copies of a constant have the same type in the real query, but only one of them may have a cast here.
+  if (refusal && is_about_repeats(*refusal)) refusal = prepare({recorded.form.text, client_types(recorded.before)});
+  if (refusal) return {broken_by(*refusal)};
 
   // The server infers other types after a column's type has changed, but a running client still sends the old ones.
   migration::StatementDescription description = describe();
@@ -115,7 +153,11 @@ std::vector<Problem> Checker::recheck(const Recorded& recorded, const IndexDefin
     }
     description = describe();
   }
-  const Observation after = observe(recorded.form, std::move(description));
+  Observation after = observe(recorded.form, std::move(description));
+  // The server's message is the same for every index, and equal problems are assumed to have one cause.
+  if (!recorded.conflict_index.empty() && after.plan_refusal && after.plan_refusal->state == kNoMatchingIndex) {
+    after.plan_refusal->message += " (it used " + recorded.conflict_index + ")";
+  }
   return problems_between(recorded.before, after, [&](const std::string& name) {
     for (auto index = earlier.lower_bound({name, ""}); index != earlier.end() && index->first == name; ++index) {
       if (!indexes().contains(*index)) return true;
@@ -135,11 +177,15 @@ const IndexDefinitions& Checker::indexes() {
 std::optional<Refusal> Checker::assume(const std::string& role, bool as_role) {
   if (assumed_ && assumed_->first == role && assumed_->second == as_role) return std::nullopt;
   assumed_.reset();
-  type_names_.clear();  // they depend on the search_path
+  type_names_.clear();  // both depend on the search_path
+  row_copies_.clear();
+  // Replayed migrations have created their tables in the session's path, so that stays at the end.
+  const auto exported = database_.sets_search_path ? search_paths_.end() : search_paths_.find(role);
+  const std::string first = exported == search_paths_.end() ? "" : exported->second + ", ";
   std::string sql = fmt::format(
       "rollback to savepoint syzygy_role; select pg_catalog.set_config('search_path', pg_catalog.replace("
-      "coalesce({}, pg_catalog.current_setting('search_path')), '\"$user\"', {}), true); ",
-      database_.sets_search_path ? "null" : fmt::format(kLoginPath, quoted_literal(role)),
+      "coalesce({}, {} || pg_catalog.current_setting('search_path')), '\"$user\"', {}), true); ",
+      database_.sets_search_path ? "null" : fmt::format(kLoginPath, quoted_literal(role)), quoted_literal(first),
       quoted_literal(migration::quoted_identifier(role.empty() ? "$user" : role)));
   if (as_role) sql += "set role " + migration::quoted_identifier(role) + "; ";
   migration::Replies replies;
@@ -191,6 +237,10 @@ Observation Checker::observe(const Preparable& form, migration::StatementDescrip
       if (column != required.end()) seen.unfilled.insert(insert.table + "." + column->second);
     }
   }
+  for (const auto& change : seen.plan->changes) {
+    const RowCopies& copies = row_copies(change);
+    seen.row_copies.insert(copies.begin(), copies.end());
+  }
   return seen;
 }
 
@@ -215,6 +265,20 @@ const std::map<std::size_t, std::string>& Checker::required_columns(const TableI
     }
   }
   return columns->second;
+}
+
+const RowCopies& Checker::row_copies(const std::pair<std::string, std::string>& change) {
+  const auto [copies, added] = row_copies_.try_emplace(change);
+  if (!added) return copies->second;
+  for (const migration::Row& row : query(kRowTriggers, {change.first, change.second})) {
+    for (const std::string& sql : row_copies_in(row[2], row[1])) {
+      const auto refusal = prepare({sql});
+      if (!refusal) discard();
+      copies->second[sql] =
+          refusal ? fmt::format("{} (in trigger {} on {})", refusal->message, row[0], change.first) : "";
+    }
+  }
+  return copies->second;
 }
 
 void Checker::run(const std::string& sql) {

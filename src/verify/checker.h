@@ -30,16 +30,20 @@ struct Recorded {
   bool as_role = false;  // otherwise as the superuser, so that privileges are not checked
   Preparable form;
   Observation before;
-  std::string respelled = {};  // the statement with today's names; empty: it has them
+  std::string respelled = {};       // the statement with today's names; empty: it has them
+  std::string conflict_index = {};  // whose constants `form` has in its ON CONFLICT
 };
 
 // The name and definition of each valid index.
 using IndexDefinitions = std::set<std::pair<std::string, std::string>>;
 
+// By role, as in production.
+using SearchPaths = std::map<std::string, std::string>;
+
 class Checker {
  public:
   // Begins the checks. The schema must not change before end().
-  explicit Checker(ScratchDatabase& database);
+  Checker(ScratchDatabase& database, const SearchPaths& search_paths);
   migration::Sql<void> end();
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
 
@@ -53,6 +57,18 @@ class Checker {
   const IndexDefinitions& indexes();
 
  private:
+  struct Seen {
+    Preparable form;
+    Observation before;
+
+    [[nodiscard]] bool refused_with(std::string_view state) const {
+      return before.plan_refusal && before.plan_refusal->state == state;
+    }
+  };
+  std::expected<Seen, Refusal> record_text(const std::string& text);
+  // Returns the name of the index that it matched, or "".
+  std::string restore_conflict_target(Seen& seen);
+
   std::optional<Refusal> assume(const std::string& role, bool as_role);
   std::optional<Refusal> prepare(const Preparable& form);
   // Of the statement that was last prepared, which observe() discards.
@@ -62,6 +78,7 @@ class Checker {
 
   const std::string& type_name(std::uint32_t type, int modifier);
   const std::map<std::size_t, std::string>& required_columns(const TableInsert& insert);
+  const RowCopies& row_copies(const std::pair<std::string, std::string>& change);  // one of PlanFacts::changes
 
   // For SQL of our own, whose failure ends the checks.
   void run(const std::string& sql);
@@ -69,6 +86,7 @@ class Checker {
   Refusal refusal_of(const migration::SqlError& error, const migration::Replies& replies);
 
   ScratchDatabase& database_;
+  const SearchPaths& search_paths_;
   migration::PostgresSession& session_;
   bool nested_;  // in a migration's transaction
   bool prepared_ = false;
@@ -77,6 +95,7 @@ class Checker {
   std::optional<IndexDefinitions> indexes_;
   std::map<std::pair<std::uint32_t, int>, std::string> type_names_;
   std::map<std::pair<std::string, std::string>, std::map<std::size_t, std::string>> required_columns_;
+  std::map<std::pair<std::string, std::string>, RowCopies> row_copies_;
 };
 
 }  // namespace syzygy::verify

@@ -174,6 +174,14 @@ std::vector<std::string> assumptions_of(const Verification& verification, const 
   if (const int theirs = workload.server_version / 10'000; theirs != 0 && theirs != ours) {
     assumed.push_back(fmt::format("PostgreSQL {} behaves like {}, where the workload ran", ours, theirs));
   }
+  if (workload.evictions > 0) {
+    assumed.push_back(
+        fmt::format("no query was lost when pg_stat_statements evicted entries ({} times)", workload.evictions));
+  }
+  if (!verification.migrated_as.empty()) {
+    assumed.push_back("the migrations run as role " + shown(verification.migrated_as) +
+                      ", which owns Syzygy's history");
+  }
   if (!steps.not_in_directory.empty()) {
     assumed.push_back(fmt::format(
         "the applied migrations that are not in the directory do not matter ({}, the first is {}; check with --schema)",
@@ -229,6 +237,11 @@ LintReport report_of(const Verification& verification, const Steps& steps, const
   LintReport report;
   for (const Regression& regression : verification.regressions) {
     report.findings.push_back(finding_of(regression, workload, workload_path));
+    if (regression.problem.denied && steps.dump && verification.migrated_as.empty()) {
+      report.findings.back().safe +=
+          "\nIf production is not migrated by a superuser, check that --scratch ends with ?role= and the migrating "
+          "role.";
+    }
   }
   for (const Skipped& skipped : verification.skipped) {
     if (is_finding(skipped, steps)) report.findings.push_back(finding_of(skipped));

@@ -10,17 +10,24 @@ namespace {
 constexpr std::uint32_t kFirstUserOid = 16'384;
 
 // Planning also evaluates some functions, which may fail for lack of data or of the application's settings (42704).
+// 55000 is a published table without a replica identity, or a view that cannot be written to.
 bool blames_schema(const Refusal& refusal) {
   const std::string& state = refusal.state;
-  return (state.starts_with("42") && state != "42704") || state.starts_with("0A") || state.starts_with("3F");
+  return (state.starts_with("42") && state != "42704") || state.starts_with("0A") || state.starts_with("3F") ||
+         state == "55000";
 }
 
-std::optional<std::string> why_broken(const Observation& before, const Observation& after) {
+std::optional<Problem> breakage(const Observation& before, const Observation& after) {
   if (!before.plan) return std::nullopt;
-  if (after.plan_refusal && blames_schema(*after.plan_refusal)) return after.plan_refusal->message;
+  if (after.plan_refusal && blames_schema(*after.plan_refusal)) return broken_by(*after.plan_refusal);
   for (const std::string& column : after.unfilled) {
-    if (!before.unfilled.contains(column))
-      return "it gives no value for " + column + ", which is NOT NULL without a default";
+    if (before.unfilled.contains(column)) continue;
+    return Problem{Problem::Kind::kBroken, "it gives no value for " + column + ", which is NOT NULL without a default"};
+  }
+  for (const auto& [sql, failure] : after.row_copies) {
+    const auto earlier = before.row_copies.find(sql);
+    if (failure.empty() || earlier == before.row_copies.end() || !earlier->second.empty()) continue;
+    return Problem{Problem::Kind::kBroken, failure};
   }
   return std::nullopt;
 }
@@ -56,8 +63,12 @@ std::optional<Problem> lost_index(const PlanFacts& before, const PlanFacts& afte
 
 }  // namespace
 
+Problem broken_by(const Refusal& refusal) {
+  return {Problem::Kind::kBroken, refusal.message, 0, refusal.state == kInsufficientPrivilege};
+}
+
 std::vector<Problem> problems_between(const Observation& before, const Observation& after, const IndexIsGone& is_gone) {
-  if (const auto why = why_broken(before, after)) return {Problem{Problem::Kind::kBroken, *why}};
+  if (const auto broken = breakage(before, after)) return {*broken};
   std::vector<Problem> problems;
   if (const auto changed = changed_result(before.columns, after.columns)) problems.push_back(*changed);
   if (before.plan && after.plan) {

@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "verify/plan_facts.h"
@@ -20,6 +22,9 @@ struct ResultColumn {
   std::uint32_t table = 0;  // the OID of the table that it comes from; 0 if it is computed
 };
 
+// By the SQL of a row copy (row_copies.h): why it fails, or "" if it works.
+using RowCopies = std::map<std::string, std::string>;
+
 // Of a statement that can be prepared.
 struct Observation {
   std::vector<std::uint32_t> parameters;  // type OIDs
@@ -27,6 +32,7 @@ struct Observation {
   std::optional<PlanFacts> plan;  // absent for CALL, or if there is a plan_refusal
   std::optional<Refusal> plan_refusal;
   std::set<std::string> unfilled;  // "table.column": NOT NULL columns into which it inserts NULL
+  RowCopies row_copies;            // in the triggers of the tables that it changes
 };
 
 struct Problem {
@@ -34,7 +40,12 @@ struct Problem {
   Kind kind = Kind::kBroken;
   std::string detail;
   std::uint32_t table = 0;  // kResultType: as in ResultColumn. It distinguishes columns of the same name.
+  bool denied = false;      // kBroken: for lack of a privilege
 };
+
+inline constexpr std::string_view kInsufficientPrivilege = "42501";
+
+Problem broken_by(const Refusal& refusal);
 
 // Whether the migrations have dropped or redefined the index of that name.
 using IndexIsGone = std::function<bool(const std::string& name)>;

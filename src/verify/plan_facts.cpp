@@ -42,8 +42,11 @@ void read_plan_node(const JsonValue& node, PlanFacts& facts) {
       TableScan& scan = facts.scans[postgres::text(node, "Alias")];
       scan.table = table;
       add_searched_indexes(node, scan.indexes);
-    } else if (postgres::view(node, "Operation") == "Insert") {
-      facts.inserts.push_back({postgres::text(node, "Schema"), table, null_columns_of(node)});
+    } else {
+      const std::string operation = postgres::text(node, "Operation");
+      facts.changes.emplace(table, operation);
+      if (operation == "Insert")
+        facts.inserts.push_back({postgres::text(node, "Schema"), table, null_columns_of(node)});
     }
   }
   for (const JsonValue& input : postgres::list(node, "Plans")) read_plan_node(input, facts);

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace syzygy::verify {
@@ -23,9 +24,10 @@ struct TableInsert {
 };
 
 struct PlanFacts {
-  std::set<std::string> tables;            // read or written, also through views
-  std::map<std::string, TableScan> scans;  // by alias, which is unique in a plan
-  std::vector<TableInsert> inserts;        // only with EXPLAIN's option VERBOSE
+  std::set<std::string> tables;                           // read or written, also through views
+  std::map<std::string, TableScan> scans;                 // by alias, which is unique in a plan
+  std::vector<TableInsert> inserts;                       // only with EXPLAIN's option VERBOSE
+  std::set<std::pair<std::string, std::string>> changes;  // table and operation: Insert, Update, Delete or Merge
 };
 
 std::optional<PlanFacts> read_plan_facts(std::string_view json);

@@ -143,7 +143,7 @@ std::optional<std::string> with_repeats_joined(const std::string& text) {
 
 std::optional<std::string> rewritten(const std::string& text, const Refusal& refusal) {
   if (refusal.state == "42601" && refusal.offset) return without_typed_literal(text, *refusal.offset);
-  if (refusal.state == "42803" || refusal.state == "42P10") return with_repeats_joined(text);
+  if (is_about_repeats(refusal)) return with_repeats_joined(text);
   return std::nullopt;
 }
 
@@ -241,6 +241,8 @@ class Repairer {
 };
 
 }  // namespace
+
+bool is_about_repeats(const Refusal& refusal) { return refusal.state == "42803" || refusal.state == "42P10"; }
 
 std::expected<Preparable, Refusal> repair(std::string text, const TryPrepare& prepare) {
   return Repairer(std::move(text), prepare).run();

@@ -34,6 +34,9 @@ struct Refusal {
 // Prepares the statement; nullopt if that succeeded. It is not called again after a success.
 using TryPrepare = std::function<std::optional<Refusal>(const Preparable&)>;
 
+// Whether an expression in GROUP BY or ORDER BY differs from its copy in the select list.
+bool is_about_repeats(const Refusal& refusal);
+
 std::expected<Preparable, Refusal> repair(std::string text, const TryPrepare& prepare);
 
 }  // namespace syzygy::verify

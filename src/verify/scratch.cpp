@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -147,6 +148,12 @@ Result<void> Scratch::remove() {
     if (!*locked) return {};  // the run that has the lock begins by removing everything
   }
   return drop_everything();
+}
+
+bool Scratch::migrate_as(const std::string& role) {
+  if (std::ranges::any_of(address_.settings, [](const auto& pair) { return pair.first == "role"; })) return false;
+  address_.settings.emplace_back("role", role);
+  return true;
 }
 
 Result<ScratchDatabase> Scratch::create_database() {

@@ -43,6 +43,8 @@ class Scratch {
 
   // Replaces the previous database, and removes its roles.
   Result<ScratchDatabase> create_database();
+  // From the next database on, as with ?role=. False, and no effect, if the URL names a role.
+  bool migrate_as(const std::string& role);
   // Must be called last. It ignores `quit`, and reconnects if necessary.
   Result<void> remove();
 

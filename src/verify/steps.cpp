@@ -9,6 +9,7 @@
 #include "migration/source/order.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/script_analysis.h"
+#include "workload/mentions.h"
 
 namespace syzygy::verify {
 namespace {
@@ -24,6 +25,12 @@ void blank_restrict_commands(std::string& text) {
   for (std::size_t at : starts) {
     for (; at < text.size() && text[at] != '\n'; ++at) text[at] = ' ';
   }
+}
+
+void count_shapes(const Migration& migration, std::map<std::string, std::uint64_t>& shapes) {
+  const auto statements = statements_of(Dialect::kPostgres, migration.up);
+  if (!statements) return;
+  for (const Statement& statement : *statements) ++shapes[workload::shape_of(statement.text)];
 }
 
 }  // namespace
@@ -74,6 +81,7 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
     if (const Migration* migration = order.find(step.id)) {
       known.insert(migration);
       workload::add_renames(*migration, {}, steps.renames);
+      count_shapes(*migration, steps.applied_shapes);
     } else if (!dump) {
       steps.not_in_directory.push_back(step.id);
     }
@@ -106,6 +114,22 @@ Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<s
     std::ranges::move(deferred, std::back_inserter(steps.pending));
   }
   return steps;
+}
+
+std::size_t leave_out_migrations(const Steps& steps, workload::Workload& workload) {
+  std::map<std::string, std::uint64_t> unspent = steps.applied_shapes;
+  for (const workload::WorkloadStatement& statement : workload.statements) {
+    const auto shape = unspent.find(workload::shape_of(statement.text));
+    if (shape == unspent.end()) continue;
+    if (statement.calls == 0 || statement.calls > shape->second) {
+      unspent.erase(shape);
+    } else {
+      shape->second -= statement.calls;
+    }
+  }
+  return std::erase_if(workload.statements, [&](const workload::WorkloadStatement& statement) {
+    return unspent.contains(workload::shape_of(statement.text));
+  });
 }
 
 }  // namespace syzygy::verify

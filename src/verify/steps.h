@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +13,7 @@
 #include "migration/plan/plan.h"
 #include "migration/source/source.h"
 #include "workload/renames.h"
+#include "workload/workload.h"
 
 namespace syzygy::verify {
 
@@ -20,8 +23,9 @@ struct Steps {
   // In the order of a release: the pre-deploy stage, then the rest. If the planner refuses that stage, for example
   // because a migration has none, in the directory's order.
   std::vector<PlannedStep> pending;
-  std::vector<StepId> not_in_directory;   // applied ones, which the rebuilt schema lacks
-  std::vector<workload::Rename> renames;  // of the applied ones, without times
+  std::vector<StepId> not_in_directory;                 // applied ones, which the rebuilt schema lacks
+  std::vector<workload::Rename> renames;                // of the applied ones, without times
+  std::map<std::string, std::uint64_t> applied_shapes;  // how many of their statements have each shape_of()
 };
 
 // The ids up to and including `last`; none for "zero". Error: STEP_UNKNOWN.
@@ -33,5 +37,9 @@ Result<PlannedStep> read_dump(std::string text, const std::string& path);
 // Uses only the stages, flags and `quit` of `request`. Errors: those of make_plan().
 Result<Steps> choose_steps(std::vector<Migration> directory, const std::vector<std::string>& applied,
                            std::optional<PlannedStep> dump, const PlanRequest& request);
+
+// Removes the statements that the applied migrations have sent, unless the server counted more calls than they explain.
+// Returns how many it removed.
+std::size_t leave_out_migrations(const Steps& steps, workload::Workload& workload);
 
 }  // namespace syzygy::verify

@@ -17,6 +17,10 @@ namespace {
 
 using workload::WorkloadStatement;
 
+constexpr const char* kHistoryOwner =
+    "select rolname from pg_catalog.pg_class c join pg_catalog.pg_roles r on r.oid = c.relowner "
+    "where c.oid = pg_catalog.to_regclass('syzygy.history') and not rolsuper";
+
 // The pending steps between two checks of the whole workload.
 using Phase = std::span<const PlannedStep>;
 
@@ -83,6 +87,12 @@ class Verifier {
     return std::move(result_);
   }
 
+  // The role that migrates production, if a dump shows it. REQUIRES: run() has succeeded.
+  std::optional<std::string> history_owner() {
+    const auto owner = run_script(*database_.session, database_.reset_settings + "; " + kHistoryOwner, stop_);
+    return owner && !owner->empty() ? std::optional(owner->front().front()) : std::nullopt;
+  }
+
  private:
   Result<void> build_current_schema() {
     migrator_.reset();
@@ -124,7 +134,7 @@ class Verifier {
   // Calls `check` for each item, on the schema as it is now.
   template <class Items, class Check>
   Result<void> check_each(Items& items, const Check& check) {
-    Checker checker(database_);
+    Checker checker(database_, workload_.search_paths);
     for (auto& item : items) {
       if (stop_.stop_requested()) return stopped();
       if (checker.failed()) break;
@@ -259,13 +269,29 @@ class Verifier {
   Verification result_;
 };
 
+// What the superuser creates is not accessible to the roles of a dump. The role that really migrates is tried only
+// second, because the dump lacks its attributes and memberships, without which its migrations may fail.
+Result<Verification> verify_on(Scratch& scratch, const Steps& steps, const workload::Workload& workload,
+                               const std::stop_token& stop) {
+  std::optional<Verifier> verifier(std::in_place, scratch, steps, workload, stop);
+  auto first = verifier->run();
+  const auto is_denied = [](const Regression& regression) { return regression.problem.denied; };
+  if (!first || !steps.dump || std::ranges::none_of(first->regressions, is_denied)) return first;
+  const std::optional<std::string> owner = verifier->history_owner();
+  if (!owner || !scratch.migrate_as(*owner)) return first;
+  auto second = verifier.emplace(scratch, steps, workload, stop).run();
+  if (!second && second.error().reason == "MIGRATION_FAILED") return first;
+  if (second) second->migrated_as = *owner;
+  return second;
+}
+
 }  // namespace
 
 Result<Verification> verify_workload(const Steps& steps, const workload::Workload& workload,
                                      const ScratchOptions& options) {
   auto scratch = Scratch::open(options);
   if (!scratch) return std::unexpected(scratch.error());
-  auto verification = Verifier(*scratch, steps, workload, options.quit).run();
+  auto verification = verify_on(*scratch, steps, workload, options.quit);
   if (const auto removed = scratch->remove(); !removed) {
     options.warn("the temporary database and roles remain until the next verification: " + removed.error().message);
   }

@@ -41,6 +41,7 @@ struct Verification {
   std::size_t without_plan = 0;        // of those: only prepared
   std::vector<Skipped> skipped;
   int server_version = 0;
+  std::string migrated_as = {};  // the owner of the dump's history, if the pending migrations ran as that role
 };
 
 // Errors: those of Scratch and Migrator.

@@ -202,6 +202,7 @@ Result<StatisticsReading> ServerStatistics::read() {
   }
   reading.at = instant_of(info[4]);
   reading.last_reset = info[0];
+  reading.reset_at = instant_of(info[0]);
   reading.evictions = counter_of(info[1]);
   reading.follows = info[2] == "t";
   last_read_ = info[3];

@@ -43,6 +43,7 @@ struct StatisticsReading {
   std::string schema;    // of the extension, quoted
   Instant at = {};       // by the server's clock, before the entries were read
   std::string last_reset;
+  Instant reset_at = {};  // the same, in milliseconds
   std::uint64_t evictions = 0;
   std::map<std::string, StatementEntry> entries;  // by a key that is unique on this server
   std::vector<SessionStatement> sessions;         // except Syzygy's

@@ -36,9 +36,20 @@ std::unexpected<Error> oversized_workload(std::string_view name) {
                                     std::to_string(kWorkloadBytesMax >> 20) + " MiB; divide it into several files");
 }
 
+// False for EXPLAIN and the like, of which scrub() returns only the query inside.
+bool begins_alike(std::string_view one, std::string_view other) {
+  const auto first = [](std::string_view text) {
+    return Lexer(Dialect::kPostgres, text).next_visible().value_or(Lexeme{}).text;
+  };
+  return first(one) == first(other);
+}
+
 void add_statement(Workload& workload, WorkloadStatement statement) {
   Scrubbed scrubbed = scrub(statement.text, Strings::kStandard);
   if (scrubbed.kind == Scrubbed::Kind::kQuery) {
+    if (statement.line > 0 && statement.text != scrubbed.text && begins_alike(statement.text, scrubbed.text)) {
+      statement.with_constants = std::move(statement.text);
+    }
     statement.text = std::move(scrubbed.text);
     workload.statements.push_back(std::move(statement));
   } else {
@@ -123,6 +134,17 @@ bool read_applied(const boost::json::value* applied, Workload& workload) {
   return true;
 }
 
+// False if the field is not an object of strings.
+bool read_search_paths(const boost::json::value* paths, Workload& workload) {
+  if (paths == nullptr) return true;
+  if (!paths->is_object()) return false;
+  for (const auto& entry : paths->get_object()) {
+    if (!entry.value().is_string() || string_from(entry.value()).contains('\0')) return false;
+    workload.search_paths.emplace(std::string(entry.key()), string_from(entry.value()));
+  }
+  return true;
+}
+
 // Unknown fields are ignored, so that fields can be added without a new format.
 Result<Workload> workload_from_json(std::string_view text, std::string_view name) {
   boost::system::error_code error;
@@ -148,6 +170,11 @@ Result<Workload> workload_from_json(std::string_view text, std::string_view name
   workload.utility = *utility;
   workload.withheld = *withheld;
   workload.extension_schema = extension_schema_of(file);
+  workload.period_seconds = count_field(file, "period_seconds").value_or(0);
+  workload.evictions = count_field(file, "evictions").value_or(0);
+  if (!read_search_paths(file.if_contains("search_paths"), workload)) {
+    return damaged_workload(name, "search_paths does not map roles to strings");
+  }
   if (!read_applied(file.if_contains("applied"), workload)) {
     return damaged_workload(name, "applied is not a list of migration IDs");
   }
@@ -197,11 +224,16 @@ std::string workload_json(const Workload& workload) {
     boost::json::array& ids = applied.emplace_array();
     for (const std::string& id : workload.applied) ids.emplace_back(id);
   }
+  boost::json::object search_paths;
+  for (const auto& [role, path] : workload.search_paths) search_paths[role] = path;
   std::string json = "{\n  \"" + std::string(kFormatKey) + "\": " + std::to_string(kWorkloadFormat) +
                      ",\n  \"server_version\": " + std::to_string(workload.server_version) +
                      ",\n  \"applied\": " + boost::json::serialize(applied) +
                      ",\n  \"utility\": " + std::to_string(workload.utility) +
-                     ",\n  \"withheld\": " + std::to_string(workload.withheld) + ",\n  \"statements\": [";
+                     ",\n  \"withheld\": " + std::to_string(workload.withheld) +
+                     ",\n  \"period_seconds\": " + std::to_string(workload.period_seconds) +
+                     ",\n  \"evictions\": " + std::to_string(workload.evictions) +
+                     ",\n  \"search_paths\": " + boost::json::serialize(search_paths) + ",\n  \"statements\": [";
   const char* separator = "\n    ";
   for (const WorkloadStatement& statement : workload.statements) {
     const boost::json::object entry{{"role", statement.role}, {"calls", statement.calls}, {"text", statement.text}};

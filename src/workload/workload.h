@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -39,6 +40,8 @@ struct WorkloadStatement {
   std::uint64_t calls = 0;         // on all servers together; 0: unknown
   std::size_t line = 0;            // in a .sql file; otherwise 0
   std::set<EntryId> entries = {};  // that counted it, if known
+  // As a .sql file has it, if that is with constants. Only the server gets to see this.
+  std::string with_constants = {};
 
   friend bool operator==(const WorkloadStatement&, const WorkloadStatement&) = default;
 };
@@ -55,7 +58,10 @@ struct Workload {
   // Statements that were left out although they may read or write tables: DO, COPY FROM, or unreadable text. They count
   // as unchecked.
   std::size_t withheld = 0;
-  std::string extension_schema = {};  // of pg_stat_statements, quoted; empty: unknown
+  std::string extension_schema = {};                     // of pg_stat_statements, quoted; empty: unknown
+  std::map<std::string, std::string> search_paths = {};  // by role, where the server has another than the default
+  std::uint64_t period_seconds = 0;                      // since the latest reset of a server's statistics; 0: unknown
+  std::uint64_t evictions = 0;                           // how often the servers have discarded their rarest entries
 
   friend bool operator==(const Workload&, const Workload&) = default;
 };

@@ -9,15 +9,21 @@ namespace syzygy::workload {
 namespace {
 
 TEST(WorkloadFile, SurvivesARoundTrip) {
-  const Workload written{
-      150018, {"0001", "0002"}, true, {{"SELECT \"é\" FROM t WHERE a = $1", "app", UINT64_MAX, 0}}, 3, 2};
+  const Workload written{150018, {"0001", "0002"},
+                         true,   {{"SELECT \"é\" FROM t WHERE a = $1", "app", UINT64_MAX, 0}},
+                         3,      2,
+                         "",     {{"app", "\"$user\", shop"}},
+                         3'600,  7};
   EXPECT_EQ(parse_workload(workload_json(written), "w.json"), written);
   EXPECT_EQ(parse_workload(workload_json({}), "w.json"), Workload{});
 }
 
 TEST(WorkloadFile, ReadsAndScrubsSql) {
-  const Workload expected{0, {}, false, {{"SELECT a FROM t WHERE b = $1", "", 0, 2}}, 1, 1};
+  const Workload expected{
+      0, {}, false, {{"SELECT a FROM t WHERE b = $1", "", 0, 2, {}, "SELECT a FROM t WHERE b = 'x'"}}, 1, 1};
   EXPECT_EQ(parse_workload("\xef\xbb\xbf-- a\r\nSELECT a FROM t WHERE b = 'x';\nBEGIN;\nDO $$ $$;", "w.sql"), expected);
+  EXPECT_EQ(parse_workload("EXPLAIN ANALYZE DELETE FROM t WHERE b = 'x';", "w.sql")->statements.at(0).with_constants,
+            "");
 }
 
 TEST(WorkloadFile, ExplainsWhatIsWrong) {
@@ -28,6 +34,7 @@ TEST(WorkloadFile, ExplainsWhatIsWrong) {
            std::pair(R"({"syzygy_workload": 1})", "no list of statements"),
            std::pair(R"({"syzygy_workload": 1, "applied": [1], "statements": []})", "applied is not a list"),
            std::pair(R"({"syzygy_workload": 1, "statements": [{"text": "SELECT", "calls": -1}]})", "statement 1 "),
+           std::pair(R"({"syzygy_workload": 1, "search_paths": {"app": 1}, "statements": []})", "search_paths"),
            std::pair("SELECT 1;\nSELECT 'secret", "at line 2"),
            std::pair("\xff\xfeS", "UTF-16"),
        }) {

@@ -19,7 +19,9 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/source/formats.h"
+#include "migration/sql/builtins.h"
 #include "verify/findings.h"
+#include "workload/mentions.h"
 
 namespace syzygy::cli {
 namespace {
@@ -82,6 +84,9 @@ Result<VerificationInput> read_verification_input(const Context& context, const 
   }
   auto steps = verify::choose_steps(std::move(*directory), *applied, std::move(dump), plan_request(context.settings));
   if (!steps) return std::unexpected(steps.error());
+  if (const std::size_t left_out = verify::leave_out_migrations(*steps, *workload); left_out > 0) {
+    context.reporter.say(fmt::format("statements left out because only applied migrations sent them: {}", left_out));
+  }
   return VerificationInput{std::move(*workload), std::move(*steps), project_of(*listing, source).schemas};
 }
 
@@ -94,13 +99,22 @@ boost::json::object query_fields(const workload::WorkloadStatement& statement) {
   return fields;
 }
 
+// A health check such as SELECT 1 says nothing about the schema, however often it is called.
+long double telling_calls(const workload::WorkloadStatement& statement) {
+  if (statement.calls == 0) return 0;
+  const workload::Mentions mentions = workload::mentions_of(statement.text);
+  const auto is_own = [](const std::string& routine) { return !volatility_of(routine); };
+  return mentions.relations.empty() && std::ranges::none_of(mentions.routines, is_own) ? 0 : statement.calls;
+}
+
 // The percentage of the workload's calls whose statements were checked. A .sql file has no calls, and gets 100.
 std::uint64_t call_coverage(const verify::Verification& verification, const workload::Workload& workload) {
   long double all = 0;
   long double unchecked = 0;
-  for (const workload::WorkloadStatement& statement : workload.statements) all += statement.calls;
-  for (const verify::Unchecked& one : verification.unchecked) unchecked += one.statement->calls;
-  return all > 0 ? static_cast<std::uint64_t>(100 * (all - unchecked) / all) : 100;
+  for (const verify::Unchecked& one : verification.unchecked) unchecked += telling_calls(*one.statement);
+  if (unchecked == 0) return 100;
+  for (const workload::WorkloadStatement& statement : workload.statements) all += telling_calls(statement);
+  return static_cast<std::uint64_t>(100 * (all - unchecked) / all);
 }
 
 Presentation presentation_of(const verify::Verification& verification, const workload::Workload& workload,

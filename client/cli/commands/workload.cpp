@@ -1,6 +1,7 @@
 // syzygy workload export: prints the statements that the application runs, for syzygy verify.
 #include <fmt/format.h>
 
+#include "applier/progress.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/run/migrations.h"
@@ -31,9 +32,16 @@ int run_command(const Context& context, const WorkloadArgs&) {
   fmt::print("{}", workload::workload_json(found));
 
   context.reporter.say(
-      fmt::format("exported {} statements; left out {} utility statements, and withheld {} that cannot "
+      fmt::format("exported {} statements of the last {}; left out {} utility statements, and withheld {} that cannot "
                   "be prepared or scrubbed",
-                  found.statements.size(), found.utility, found.withheld));
+                  found.statements.size(), migration::in_words(std::chrono::seconds(found.period_seconds)),
+                  found.utility, found.withheld));
+  if (found.evictions > 0) {
+    context.reporter.warn(
+        fmt::format("pg_stat_statements has evicted its rarest entries {} times, so statements may be missing; raise "
+                    "pg_stat_statements.max, or set pg_stat_statements.track_utility = off",
+                    found.evictions));
+  }
   if (!exported->unnamed_replicas.empty()) {
     context.reporter.warn(exported->unnamed_replicas + ", so statements may be missing; pass --replica for each");
   }
