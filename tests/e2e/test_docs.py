@@ -210,6 +210,11 @@ class DocsTest(unittest.TestCase):
         explained = re.findall(r"^## Exit ([0-9]+):", Path(ROOT, "docs", "troubleshooting.md").read_text(), re.MULTILINE)
         self.assertEqual(["0", *explained], listed)
 
+    def test_the_index_lists_every_page(self) -> None:
+        docs = Path(ROOT, "docs")
+        listed = set(re.findall(r"\]\(([^)#]*)", (docs / "README.md").read_text()))
+        self.assertEqual({str(page.relative_to(docs)) for page in docs.rglob("*.md")} - listed, {"README.md"})
+
     def test_every_link_leads_somewhere(self) -> None:
         for path, text in pages().items():
             for link, heading in re.findall(r"\]\(([^)#:]*)(?:#([^)]*))?\)", text):

@@ -1,4 +1,4 @@
-"""Several teams and one daemon: identities, the audit log, notifications; and docs/teams.md, typed.
+"""Several teams and one daemon: identities, the audit log, notifications; and their examples in the manual.
 
 Run by ctest (e2e_teams) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
@@ -534,10 +534,10 @@ class Notifications(Scratch):
 
 
 class Documented(Scratch):
-    """The blocks of docs/teams.md, each section in an empty directory."""
+    """The examples in docs/operating, each section in an empty directory."""
 
-    def section(self, title: str) -> str:
-        with open(os.path.join(ROOT, "docs", "teams.md"), encoding="utf-8") as file:
+    def section(self, title: str, page: str = "access.md") -> str:
+        with open(os.path.join(ROOT, "docs", "operating", page), encoding="utf-8") as file:
             text = re.split(r"\n##+ ", file.read())
         (found,) = [part for part in text if part.startswith(title + "\n")]
         return found
@@ -575,7 +575,7 @@ class Documented(Scratch):
         self.assertIn("The audit log is intact: 2 entries", said)
 
     def test_notifications(self) -> None:
-        section = self.section("Notifications")
+        section = self.section("Notifications", "watching.md")
         receiver = Receiver()
         self.addCleanup(receiver.close)
         (config,) = re.findall(r"```toml\n(.*?)```", section, re.DOTALL)

@@ -1,4 +1,4 @@
-"""The upgrade procedure of docs/operating/daemon.md, with pipelines and instances running at each of its steps."""
+"""The upgrade procedure of docs/upgrade.md, with pipelines and instances running at each of its steps."""
 
 import dataclasses
 import os
