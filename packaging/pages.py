@@ -1,4 +1,4 @@
-"""pages.py PROGRAM SECTION SHARE: manual pages and completions below SHARE, made from what PROGRAM says to --help.
+"""pages.py PROGRAM SECTION SHARE: manual pages and completions below SHARE, made from what PROGRAM says to --help-all (syzygyd: --help).
 
 There is no second description of a flag that could grow old. A page for the program and one for each of its commands (syzygy-migrate.1);
 completions for bash, zsh and fish offer the flags of the command that stands before the cursor, their values where these are a list, and
@@ -50,9 +50,10 @@ class Command:
 
 
 def read(program: str, words: List[str]) -> Command:
-    """What PROGRAM WORDS --help says, and what its commands say."""
+    """What the complete help of PROGRAM WORDS says, and what its commands say."""
     clean = {name: value for name, value in os.environ.items() if not name.startswith("SYZYGY")}
-    said = subprocess.run([program, *words[1:], "--help"], check=True, capture_output=True, text=True, timeout=60, env=clean).stdout
+    flag = "--help" if words[0] == "syzygyd" else "--help-all"
+    said = subprocess.run([program, *words[1:], flag], check=True, capture_output=True, text=True, timeout=60, env=clean).stdout
     command = Command(words)
     blocks = [block.split("\n") for block in re.split(r"\n\n+", said.strip("\n"))]
     command.summary, usage = blocks[0][0], blocks[0][1]

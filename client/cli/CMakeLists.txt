@@ -3,7 +3,7 @@
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
   config/flags_of_backfills.cpp config/flags_of_local.cpp
-  lint/baseline.cpp)
+  lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address CLI11::CLI11 tomlplusplus::tomlplusplus)
 
 syzygy_library(syzygy_cli
@@ -21,7 +21,8 @@ syzygy_library(syzygy_cli
   run/child.cpp run/convert.cpp run/driver.cpp run/migrations.cpp run/process_exit.cpp
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
   run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
-  run/default_schema.cpp lint/exposed_down.cpp)
+  run/default_schema.cpp lint/exposed_down.cpp
+  commands/run.cpp output/region_terms.cpp run/instance_reporter.cpp run/regional.cpp run/release_reader.cpp run/start_check.cpp run/supervisor.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)

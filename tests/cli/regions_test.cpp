@@ -251,23 +251,38 @@ TEST_F(Sidecars, AProcessRunsUntilItHasEnded) {
   std::ofstream(file) << child << "\n";
   for (int i = 0; i < 2'000 && !runs_by_name("orders-server"); ++i) ::usleep(5'000);
   EXPECT_TRUE(runs_by_name("orders-server"));
-  EXPECT_TRUE(runs_by_pid_file(file));
+  EXPECT_TRUE(PidFileWatch(file, "orders").is_running());
   ::kill(child, SIGKILL);
   siginfo_t ended{};
   ASSERT_EQ(::waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT), 0);
   EXPECT_FALSE(runs_by_name("orders-server")) << "it waits for its parent, and does not run";
-  EXPECT_FALSE(runs_by_pid_file(file));
+  EXPECT_FALSE(PidFileWatch(file, "orders").is_running());
   ::waitpid(child, nullptr, 0);
-  EXPECT_FALSE(runs_by_pid_file(file));
-  EXPECT_FALSE(runs_by_pid_file(folder / "none"));
+  EXPECT_FALSE(PidFileWatch(file, "orders").is_running());
+  EXPECT_FALSE(PidFileWatch(folder / "none", "orders").is_running());
 }
 
 TEST_F(Sidecars, ANumberThatWasGivenToAnotherProcessIsNotIt) {
   const std::string file = folder / "pid";
   std::ofstream(file) << ::getpid() << "\n";
-  EXPECT_TRUE(runs_by_pid_file(file));
+  EXPECT_TRUE(PidFileWatch(file, "orders").is_running());
   std::filesystem::last_write_time(file, std::filesystem::file_time_type::clock::now() - std::chrono::hours{24 * 400});
-  EXPECT_FALSE(runs_by_pid_file(file));
+  EXPECT_FALSE(PidFileWatch(file, "orders").is_running());
+}
+
+TEST_F(Sidecars, AProcessBelongsToOneSidecarOfATarget) {
+  const std::string file = folder / "pid";
+  std::ofstream(file) << ::getpid() << "\n";
+  PidFileWatch next(file, "orders");
+  {
+    PidFileWatch first(file, "orders");
+    EXPECT_TRUE(first.is_running());
+    EXPECT_FALSE(next.is_running());
+    EXPECT_TRUE(PidFileWatch(file, "billing").is_running());
+  }
+  EXPECT_TRUE(next.is_running());
+  std::filesystem::remove(file);
+  EXPECT_TRUE(next.is_running()) << "the process counts, not the file";
 }
 
 std::string ask(std::uint16_t port, const std::string& words) {

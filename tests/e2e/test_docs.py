@@ -1,5 +1,5 @@
-"""README and docs/: they name only flags, commands and files that exist, and the exit codes that `syzygy --help` lists. The
-examples of the README and the tutorial are run, and docs/reference.md is compared with `--help` (SYZYGY_REWRITE=1 regenerates it).
+"""README and docs/: they name only flags, commands and files that exist, and the exit codes that `syzygy --help-all` lists. The
+examples of the README and the tutorial are run, and docs/reference.md is compared with it (SYZYGY_REWRITE=1 regenerates it).
 
 Run by ctest (e2e_docs) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
@@ -111,7 +111,9 @@ class DocsTest(unittest.TestCase):
             examples = re.findall(rf"^  syzygy {' '.join(words)}\b[^#\n]*", text, re.MULTILINE)
             self.assertTrue(examples, words)
             if not commands_of(text):
-                self.assertLessEqual(flags_in(" ".join(examples)), flags_in(text.split("\nExample")[0]), words)
+                self.assertLessEqual(
+                    flags_in(" ".join(one.split(" -- ")[0] for one in examples)), flags_in(text.split("\nExample")[0]), words
+                )
 
     def test_the_exit_codes_are_those_of_the_help(self) -> None:
         listed = help_of(os.environ["SYZYGY"]).split("Exit codes:")[1]

@@ -4,14 +4,12 @@
 #include <boost/json.hpp>
 
 #include "base/name.h"
-#include "client/cli/commands/awaited.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/commands/history_reader.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/compatibility.h"
-#include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
+#include "client/cli/run/release_reader.h"
 
 namespace syzygy::cli {
 namespace {
@@ -33,9 +31,8 @@ class DeployCheck {
     auto directory = read_directory(s_.dir, source_options(s_, &notes));
     for (const std::string& note : notes) context_.reporter.say(note);
     if (!directory) return cannot_plan(directory.error());
-    PlanRequest request = plan_request(s_);
-    request.stage = PlanStage::kPreDeploy;
-    return s_.database.empty() ? with_daemon(*directory, request) : with_database(*directory, request);
+    ReleaseReader reader(context_, std::move(*directory));
+    return s_.database.empty() ? with_daemon(reader) : with_database(reader);
   }
 
  private:
@@ -48,32 +45,27 @@ class DeployCheck {
 
   [[nodiscard]] Bound call_bound() const { return {plus(BootClock::now(), s_.connect_timeout), &context_.stop}; }
 
-  int with_daemon(const std::vector<Migration>& directory, const PlanRequest& plan) {
+  int with_daemon(ReleaseReader& reader) {
     if (const int code = connect()) return code;
     v1::GetTargetRequest get;
     get.set_target(s_.target);
     const auto seen = client_->get_target(get, call_bound());
     if (!seen) return refused(seen.error());
-    const auto awaited = awaited_of(directory, plan);
-    const auto lack = awaited->lacks(seen->target());
-    if (!lack) return cannot_plan(lack.error());
-    const auto manifest = manifest_of(*awaited->directory(), lack->stages);
-    if (!manifest) return cannot_list();
+    const auto found = reader.compare_with(seen->target());
+    if (!found) return cannot_plan(found.error());
+    if (!found->manifest) return cannot_list();
     v1::CheckReleaseRequest request;
-    *request.mutable_manifest() = *manifest;
+    *request.mutable_manifest() = *found->manifest;
     return ask(std::move(request));
   }
 
-  [[nodiscard]] int with_database(std::vector<Migration>& directory, const PlanRequest& plan) const {
-    HistoryReader reader(context_, directory, plan);
-    const auto lack = reader.look();
-    if (!reader.history()) return cannot_plan(lack.error());
-    const auto manifest = manifest_of(directory, lack ? lack->stages : StageHints{});
-    const auto applied = applied_list_of(reader.history_to_compare());
-    if (!manifest || !applied) return cannot_list();
-    const v1::Compatibility answer = compatibility_with_history(context_, *manifest, *applied, release_);
-    // Without a plan, the pending migrations are unknown.
-    if (!lack && answer.kind() == v1::Compatibility::KIND_COMPATIBLE) return cannot_plan(lack.error());
+  [[nodiscard]] int with_database(ReleaseReader& reader) const {
+    const auto found = reader.read_database();
+    if (!found) return cannot_plan(found.error());
+    if (!found->manifest || !found->applied) return cannot_list();
+    const v1::Compatibility answer = compatibility_with_history(context_, *found->manifest, *found->applied, release_);
+    if (found->plan_error && answer.kind() == v1::Compatibility::KIND_COMPATIBLE)
+      return cannot_plan(*found->plan_error);
     return print(answer, compatibility_text(s_, answer));
   }
 

@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/region_terms.h"
 #include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/client_options.h"
@@ -82,6 +83,13 @@ int require(const Context& context, const std::string& value, const std::string&
   return fail(context, kExitUsage,
               flag + " is required: pass " + flag + " " + example + ", set " + variable + ", or write " + key +
                   " = \"" + example + "\" in syzygy.toml");
+}
+
+int require_party(const Context& context) {
+  const Settings& s = context.settings;
+  if (s.party.empty()) return fail(context, kExitUsage, missing_party_text(s));
+  if (is_listed(s)) return 0;
+  return fail(context, kExitUsage, unlisted_text(s));
 }
 
 int require_directory(const Context& context) {

@@ -29,6 +29,7 @@ int run_command(const Context& context, const CanDeployArgs& args);
 int run_command(const Context& context, const VoteArgs& args);
 int run_command(const Context& context, const PresenceArgs& args);
 int run_command(const Context& context, const SidecarArgs& args);
+int run_command(const Context& context, const RunArgs& args);
 int run_command(const Context& context, const StatusArgs& args);
 int run_command(const Context& context, const TargetArgs& args);
 int run_command(const Context& context, const HistoryArgs& args);
@@ -73,6 +74,8 @@ int fail(const Context& context, int code, const std::string& message);
 
 // Returns 0 if `value` is set. Otherwise prints the ways to set it and returns kExitUsage.
 int require(const Context& context, const std::string& value, const std::string& flag, const std::string& example);
+// The same for --party. Where `regions` is set, the name must also be one of them or of --expect.
+int require_party(const Context& context);
 // The same for --dir and --database, in a command that reads DATABASE_URL.
 int require_project(const Context& context);
 int require_directory(const Context& context);

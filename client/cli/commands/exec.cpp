@@ -265,7 +265,7 @@ std::string guard_lacks(const ExecArgs& args, migration::Target& target) {
 int run_command(const Context& context, const ExecArgs& args) {
   const Settings& s = context.settings;
   if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
-  if (const int code = require(context, s.party, "--party", "eu-west")) return code;
+  if (const int code = require_party(context)) return code;
   if (const int code = require(context, args.plan_hash, "--plan-hash", "build-1234")) return code;
   if (!check_name("plan hash", args.plan_hash)) {
     return fail(context, kExitUsage,

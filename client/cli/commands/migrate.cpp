@@ -22,6 +22,7 @@
 #include "client/cli/run/manifest.h"
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
+#include "client/cli/run/regional.h"
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/step_gate.h"
 #include "client/cli/run/usage_veto.h"
@@ -541,13 +542,37 @@ int require_settings(const Context& context, const MigrateArgs& args) {
                 "--target is required: pass --target orders-prod, set SYZYGY_TARGET, or write target = \"orders-prod\" "
                 "in syzygy.toml. For a development database, pass --local instead");
   }
+  if (const int code = s.regions.empty() ? 0 : require_project(context)) return code;
   for (const auto& [value, flag, example] : {std::tuple(s.target, "--target", "orders-prod"),
                                              std::tuple(s.database, "--database", "postgresql://orders@db/orders"),
                                              std::tuple(s.dir, "--dir", "migrations")}) {
     if (const int code = require(context, value, flag, example)) return code;
   }
   if (args.break_glass) return require(context, s.reason, "--reason", "the daemon's host is down, INC-1234");
-  return args.plan_only ? 0 : require(context, s.party, "--party", "eu-west");
+  return args.plan_only ? 0 : require_party(context);
+}
+
+Ended coordinate(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                 Migrations migrations) {
+  NativeRunner runner(context, args, std::move(migrations));
+  BackfillWait backfills(context, runner.migrations(), context.settings.timeout);
+  Ended ended;
+  do {
+    ended = take_part_when_allowed(context, client, runner);
+  } while (backfills.runs_again(ended));
+  runner.await_replicas(ended);
+  check_deployable(context, args, *client, runner.migrations().directory(), ended);
+  return ended;
+}
+
+// Votes only if the region is running this release.
+Ended coordinate_after_rollout(const Context& context, const MigrateArgs& args, const std::shared_ptr<Client>& client,
+                               Migrations migrations) {
+  const auto rollout = await_rollout(context, *client, migrations);
+  if (!rollout) return rollout.error();
+  Settings settings = context.settings;
+  if (!args.unattended_given) settings.unattended = rollout->has_reports;
+  return coordinate({settings, context.reporter, context.stop, context.quit}, args, client, std::move(migrations));
 }
 
 }  // namespace
@@ -574,14 +599,8 @@ int run_command(const Context& context, const MigrateArgs& args) {
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  NativeRunner runner(context, args, std::move(*opened));
-  BackfillWait backfills(context, runner.migrations(), s.timeout);
-  Ended ended;
-  do {
-    ended = take_part_when_allowed(context, client, runner);
-  } while (backfills.runs_again(ended));
-  runner.await_replicas(ended);
-  return finish(ended, context.reporter, s);
+  const auto run = args.checks_rollout ? coordinate_after_rollout : coordinate;
+  return finish(run(context, args, client, std::move(*opened)), context.reporter, s);
 }
 
 }  // namespace syzygy::cli

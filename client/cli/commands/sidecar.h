@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -20,9 +21,28 @@ namespace syzygy::cli {
 // not count.
 bool runs_by_name(std::string_view name);
 
-// Whether the process whose pid is in `file` is running. A process that started after the file was written has only
-// reused the pid, and does not count.
-bool runs_by_pid_file(const std::string& file);
+// Follows the first running process that a pid file names, whatever is written to the file later. A process that
+// started after the file was written has only reused the pid, and does not count. Neither does one that another sidecar
+// of the target follows: that is the previous release, which has not stopped yet. Belongs to one thread.
+class PidFileWatch {
+ public:
+  PidFileWatch(std::string file, std::string target) : file_(std::move(file)), target_(std::move(target)) {}
+  ~PidFileWatch();
+  PidFileWatch(const PidFileWatch&) = delete;
+  PidFileWatch& operator=(const PidFileWatch&) = delete;
+
+  // False until a process is found, and again once it has exited.
+  bool is_running();
+
+ private:
+  bool claim(const std::string& process);
+
+  std::string file_;
+  std::string target_;
+  std::string pid_;   // empty until a process is found
+  double began_ = 0;  // its start time, which tells it from a later process with the same pid
+  int claim_ = -1;
+};
 
 // The instances that ran here and whose exit may be unreported, newest first. Invalid lines are skipped, and a missing
 // file counts as empty.

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include <sstream>
 
 #include "base/name.h"
+#include "base/sha256.h"
 #include "client/cli/commands/sidecar.h"
 
 namespace syzygy::cli {
@@ -59,6 +61,14 @@ std::optional<ProcessStat> stat_of(const std::string& pid) {
 
 bool runs(const std::optional<ProcessStat>& stat) { return stat && stat->state != 'Z' && stat->state != 'X'; }
 
+bool began_before_writing(const ProcessStat& stat, const std::string& file) {
+  struct ::stat written{};
+  const double up = std::strtod(content("/proc/uptime", 64).c_str(), nullptr);
+  const double age = up - stat.began;
+  if (::stat(file.c_str(), &written) != 0 || age < 0) return true;  // a container may report a different uptime
+  return age + 2 >= static_cast<double>(std::time(nullptr) - written.st_mtime);
+}
+
 std::string_view base_of(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
 bool is_called(const std::string& pid, std::string_view name) {
@@ -96,17 +106,34 @@ bool runs_by_name(std::string_view name) {
   return false;
 }
 
-bool runs_by_pid_file(const std::string& file) {
-  std::istringstream in(content(file, 64));
-  long pid = 0;
-  if (!(in >> pid) || pid <= 0) return false;
-  const auto stat = stat_of(std::to_string(pid));
-  if (!runs(stat)) return false;
-  struct ::stat written{};
-  const double up = std::strtod(content("/proc/uptime", 64).c_str(), nullptr);
-  const double age = up - stat->began;
-  if (::stat(file.c_str(), &written) != 0 || age < 0) return true;  // a container may report a different uptime
-  return age + 2 >= static_cast<double>(std::time(nullptr) - written.st_mtime);
+PidFileWatch::~PidFileWatch() {
+  if (claim_ >= 0) ::close(claim_);
+}
+
+bool PidFileWatch::is_running() {
+  if (!pid_.empty()) {
+    const auto stat = stat_of(pid_);
+    return runs(stat) && stat->began == began_;
+  }
+  std::istringstream in(content(file_, 64));
+  long number = 0;
+  if (!(in >> number) || number <= 0) return false;
+  const std::string pid = std::to_string(number);
+  const auto stat = stat_of(pid);
+  if (!runs(stat) || !began_before_writing(*stat, file_) || !claim(pid + " " + std::to_string(stat->began)))
+    return false;
+  pid_ = pid;
+  began_ = stat->began;
+  return true;
+}
+
+// Binds an abstract socket, which needs no writable directory and is released when this process ends.
+bool PidFileWatch::claim(const std::string& process) {
+  if (claim_ < 0) claim_ = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  ("syzygy-sidecar-" + sha256_hex(process + " " + target_)).copy(address.sun_path + 1, sizeof address.sun_path - 1);
+  return ::bind(claim_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 || errno != EADDRINUSE;
 }
 
 std::vector<std::string> read_instances(const std::string& file) {

@@ -31,7 +31,7 @@ std::string votes_text(const v1::Round& round) {
     if (member.standing() == v1::Member::STANDING_COUNTED) *here.Add() = member.party();
   }
   const auto needed = round.quorum().parties();
-  std::string text = fmt::format("{} of {}", round.present(), needed);
+  std::string text = fmt::format("{} of {}", std::min(round.present(), needed), needed);
   if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " has" : " have") + " voted";
   if (round.present() >= needed && round.missing().empty()) {
     return text + (round.waits_for().empty() ? "" : "; " + legible(round.waits_for()));

@@ -25,6 +25,11 @@ struct MigrateArgs {
   // What the command line has, as opposed to the environment and syzygy.toml.
   bool local_given = false;
   bool coordination_given = false;
+  // Derived from the other settings; see deployment.h.
+  bool checks_pending = false;        // fail if a pre-deploy migration is still pending afterwards
+  bool checks_compatibility = false;  // fail if can-deploy would
+  bool checks_rollout = false;        // vote only for a release that the region is running
+  bool unattended_given = false;      // --unattended is set to true or false, and so is not implied
 };
 
 struct ExecArgs {
@@ -81,6 +86,13 @@ struct SidecarArgs {
   std::string process;
   std::string pid_file;
   Duration start_within{30'000};
+};
+
+struct RunArgs {
+  std::vector<std::string> command;
+  std::string instance_file;
+  Duration start_within{30'000};
+  bool allow_incompatible = false;
 };
 
 struct StatusArgs {
@@ -209,6 +221,6 @@ struct CheckArgs {
 using Arguments = std::variant<MigrateArgs, InitArgs, NewArgs, ListArgs, RedoArgs, ExecArgs, WaitArgs, VoteArgs,
                                PresenceArgs, SidecarArgs, StatusArgs, TargetArgs, HistoryArgs, GuardArgs, WorkloadArgs,
                                SeverArgs, LeaveArgs, ResolveArgs, DoctorArgs, AuditArgs, LintArgs, VerifyArgs,
-                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs, BackfillArgs>;
+                               ExplainArgs, PlanArgs, SplitArgs, CheckArgs, CanDeployArgs, BackfillArgs, RunArgs>;
 
 }  // namespace syzygy::cli

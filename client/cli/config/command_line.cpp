@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <filesystem>
 #include <map>
 #include <set>
 #include <sstream>
@@ -13,67 +14,19 @@
 #include "base/name.h"
 #include "base/version.h"
 #include "client/cli/config/configuration.h"
+#include "client/cli/config/deployment.h"
 #include "client/cli/config/flags.h"
+#include "client/cli/config/help.h"
+#include "client/cli/config/project_root.h"
 #include "migration/sql/parser_version.h"
 
 namespace syzygy::cli {
 namespace {
 
-constexpr const char* kIntroduction =
-    R"(Every flag has an environment variable, SYZYGY_<FLAG> (--lock-timeout: SYZYGY_LOCK_TIMEOUT), and a key in
-syzygy.toml (lock_timeout, at top level or under [migrate]). A flag overrides the variable, which overrides the file.
-
-Example, run in the pipeline of each of three clusters:
-  syzygy migrate --target orders --party eu-west --quorum 3 --database postgresql://orders@db/orders --dir migrations
-
-)";
-
 // Scripts read the first line, so it has only the name and the version.
 std::string version_text() {
   return "syzygy " + std::string(kVersion) + "\nPostgreSQL parser " + parser_version(Dialect::kPostgres) + "\nlibpq " +
          address::libpq_version() + "\nSQLite " + parser_version(Dialect::kSqlite);
-}
-
-// For the commands that do not write their own footer.
-void add_examples(CLI::App& app) {
-  static const std::map<std::string, std::string> kArguments = {
-      {"vote", "--target orders --party dba --plan-hash 5f0c62a1 --reason reviewed"},
-      {"presence", "--target orders"},
-      {"presence list", "--target orders"},
-      {"presence confirm-gone", R"(us-east --target orders --reason "node lost")"},
-      {"presence forget", R"(staging --target orders --reason "wrong target")"},
-      {"presence exempt", R"(us-east --for 24h --target orders --reason "no pods there")"},
-      {"presence compatible", R"('report-*' --always --target orders --reason "reads only the views")"},
-      {"status", "--target orders --watch"},
-      {"target list", "--all"},
-      {"target archive", R"(orders-staging --reason "environment deleted")"},
-      {"target", R"(excuse orders ap-south --for 2h --reason "region down")"},
-      {"target set", R"(orders --quorum 3 --reason "three regions")"},
-      {"target excuse", R"(orders ap-south --for 2h --reason "region down")"},
-      {"target rebind", R"(orders --database postgresql://orders@new-db/orders --reason "moved")"},
-      {"history", "--database postgresql://orders@db/orders"},
-      {"history adopt", "--target orders --database postgresql://orders@db/orders --dir migrations"},
-      {"history accept",
-       R"(0003 --target orders --database postgresql://orders@db/orders --dir migrations --reason "comment fixed")"},
-      {"history mark-applied",
-       R"(0003 --database postgresql://orders@db/orders --dir migrations --reason "created by hand")"},
-      {"history repair", R"(0003 --database postgresql://orders@db/orders --reason "safe to repeat")"},
-      {"guard", "--database postgresql://orders@db/orders"},
-      {"guard install", R"(--database postgresql://postgres@db/orders --reason "fence exec runs")"},
-      {"guard remove", R"(--database postgresql://postgres@db/orders --reason "no longer needed")"},
-      {"sever", R"(--target orders --reason "wrong release")"},
-      {"leave", R"sh(--target orders --incarnation "$ID" --reason "job was cancelled")sh"},
-      {"resolve",
-       R"(--target orders --database postgresql://orders@db/orders --as failed --attest-stopped --reason "nothing was applied")"},
-      {"doctor", "--target orders --database postgresql://orders@db/orders --dir migrations"},
-      {"explain", "create-index"},
-  };
-  for (const auto& [path, arguments] : kArguments) {
-    CLI::App* command = &app;
-    std::istringstream words(path);
-    for (std::string word; words >> word;) command = command->get_subcommand(word);
-    command->footer(std::string("Example:\n  syzygy ").append(path).append(" ").append(arguments));
-  }
 }
 
 // Lists the commands that have no heading yet under this one.
@@ -127,17 +80,46 @@ std::string not_text(const Settings& s, const Arguments& arguments) {
   return {};
 }
 
+// Reads the configuration file into the flags of `command` that are still unset. Returns an error, or an empty string.
+std::string read_file(const std::string& config, Commands& commands, const std::string& command, Settings& s) {
+  Flags& flags = commands.flags.at(command);
+  const auto needs_directory = [&] {
+    return flags.origin("--dir") == Origin::kDefault && lacks_directory(s, commands.arguments.at(s.command));
+  };
+  const std::filesystem::path root = config.empty() && needs_directory() ? project_above() : "";
+  const Configuration file =
+      read_configuration(config.empty() ? (root / "syzygy.toml").string() : config, !config.empty());
+  if (!file.wrong.empty()) return shown(file.wrong) + "\n";
+  std::map<std::string, std::set<std::string>> keys;
+  for (const auto& [path, others] : commands.flags) others.keys(keys[path.substr(0, path.find(' '))]);
+  if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty()) return shown(wrong) + "\n";
+  if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return shown(wrong) + "\n";
+  const auto from_file = [&](const std::string& key) {
+    auto values = configured(file.table, s.command, key);
+    if (values && values->size() == 1) values->front() = seen_from_here(root, key, values->front());
+    return values;
+  };
+  if (const std::string wrong = flags.fill_from_file(from_file); !wrong.empty())
+    return shown(wrong) + help_hint(command);
+  std::error_code ignored;
+  if (const auto usual = root / "migrations";
+      !s.regions.empty() && needs_directory() && std::filesystem::is_directory(usual, ignored)) {
+    s.dir = usual.string();
+  }
+  return {};
+}
+
 std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
                                      const std::function<const char*(const std::string&)>& environment, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across clusters", "syzygy"};
-  app.footer(std::string(kIntroduction) + kExitCodesHelp);
+  app.set_help_all_flag("--help-all", "Print all commands or flags, and the exit codes");
   app.set_version_flag("--version", version_text());
   std::string config;
   app.add_option("--config", config, "Configuration file [./syzygy.toml, if it exists]")->envname("SYZYGY_CONFIG");
   app.require_subcommand(1);
   app.fallthrough(false);
 
-  Commands commands;  // in the order of --help
+  Commands commands;  // in the order of --help-all
   declare_runs(app, commands, s);
   group_new_commands(app, "Deployment commands");
   declare_operators(app, commands, s);
@@ -148,13 +130,21 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   add_examples(app);
 
   // Accept --config after the command too, like every other flag.
-  for (const auto& [path, flags] : commands.flags) flags.accept_config(config);
+  for (auto& [path, flags] : commands.flags) {
+    flags.accept_config(config);
+    // `regions` describes the project, so every command reads it. Those that it changes most list it in their help.
+    if (!flags.has("--regions")) flags.list("--regions", s.regions, "")->group("");
+  }
 
   std::vector<const char*> words(argv, argv + argc);
   if (const std::string wrong = resolve_command(app, words); !wrong.empty()) return Ends{2, wrong};
   std::string chosen;
   try {
     app.parse(argc, words.data());
+  } catch (const CLI::CallForHelp&) {
+    return Ends{0, short_help(app)};
+  } catch (const CLI::CallForAllHelp&) {
+    return Ends{0, full_help(app)};
   } catch (const CLI::ParseError& error) {
     std::ostringstream out, err;
     const bool asked = error.get_exit_code() == 0;
@@ -176,18 +166,12 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     chosen += " " + s.subcommand;
   }
 
-  const Configuration file = read_configuration(config.empty() ? "syzygy.toml" : config, !config.empty());
-  if (!file.wrong.empty()) return Ends{2, "syzygy: " + shown(file.wrong) + "\n"};
-  std::map<std::string, std::set<std::string>> keys;
-  for (const auto& [path, flags] : commands.flags) flags.keys(keys[path.substr(0, path.find(' '))]);
-  if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty())
-    return Ends{2, "syzygy: " + shown(wrong) + "\n"};
-  if (const std::string wrong = read_tables(file.table, s); !wrong.empty())
-    return Ends{2, "syzygy: " + shown(wrong) + "\n"};
-  const auto from_file = [&](const std::string& key) { return configured(file.table, s.command, key); };
-  if (const std::string wrong = commands.flags.at(chosen).fill(environment, from_file); !wrong.empty()) {
+  Flags& flags = commands.flags.at(chosen);
+  Arguments& arguments = commands.arguments.at(s.command);
+  if (const std::string wrong = flags.fill_from_environment(environment); !wrong.empty())
     return Ends{2, "syzygy: " + shown(wrong) + help_hint(chosen)};
-  }
+  if (const std::string wrong = read_file(config, commands, chosen, s); !wrong.empty())
+    return Ends{2, "syzygy: " + wrong};
   if (const std::string& after = s.stages.after;
       !after.empty() && std::isdigit(static_cast<unsigned char>(after.front())) == 0) {
     return Ends{2, "syzygy: stages_after is \"" + shown(after) +
@@ -199,8 +183,9 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
         2, "syzygy: --reason \"...\" is a placeholder; replace it with the reason for this action" + help_hint(chosen)};
   }
   if (!s.ca_file.empty()) s.tls = true;
-  Arguments& arguments = commands.arguments.at(s.command);
-  if (const std::string wrong = resolve_local(s, arguments, environment); !wrong.empty())
+  if (const std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty())
+    return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
+  if (const std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
   if (const std::string wrong = not_text(s, arguments); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};

@@ -244,16 +244,16 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
         if (key == "lint" && inner.str() == "severity") continue;
         if (!section->second.contains(std::string(inner.str()))) {
           return "the key " + std::string(inner.str()) + " under [" + key +
-                 "] in syzygy.toml is not known; see syzygy " + key + " --help";
+                 "] in syzygy.toml is not known; see syzygy " + key + " --help-all";
         }
       }
       continue;
     }
     if (value.is_table() && all.contains(key)) {
       return "the table [" + key + "] in syzygy.toml is not known; " +
-             (key == "stage" ? "write [stages], as in [stages.override]" : "see syzygy --help");
+             (key == "stage" ? "write [stages], as in [stages.override]" : "see syzygy --help-all");
     }
-    if (!all.contains(key)) return "the key " + key + " in syzygy.toml is not known; see syzygy --help";
+    if (!all.contains(key)) return "the key " + key + " in syzygy.toml is not known; see syzygy --help-all";
   }
   return {};
 }

@@ -85,42 +85,57 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
   return option->type_name("DURATION");
 }
 
-std::string Flags::fill(const std::function<const char*(const std::string&)>& environment,
-                        const Configured& configured) {
+CLI::Option* Flags::configure_alias(CLI::Option* option) { return keep("--" + option->get_lnames().back(), option); }
+
+std::string Flags::fill_from_environment(const std::function<const char*(const std::string&)>& environment) {
   for (const auto& [flag, option] : options_) {
-    if (option->count() > 0) continue;
-    const std::string key = key_of(flag);
-    std::string source;
-    std::vector<std::string> values;
-    const char* const set = environment(variable_of(key));
+    const std::string variable = variable_of(key_of(flag));
+    const char* const set = environment(variable);
     // A secret created with `echo` ends with a newline.
-    if (const std::string_view value = address::trimmed(set == nullptr ? "" : set); !value.empty()) {
-      source = variable_of(key);
-      if (value.size() > 1 && value.front() == value.back() && (value.front() == '"' || value.front() == '\'')) {
-        return source +
-               " has quotes around its value; remove them. An env file (docker run --env-file) keeps quotes as part of "
-               "the value";
-      }
-      values.emplace_back(value);
-    } else if (auto from_file = configured(key)) {
-      source = "the key " + key + " in syzygy.toml";
-      if (commands_.contains(flag)) {
-        return source + " is not allowed, because a change to the repository could then run any command. Use " + flag +
-               " or " + variable_of(key);
-      }
-      values = std::move(*from_file);
-      if (values.empty()) return source + " must be a string, an integer, a boolean or a list of strings";
-    } else {
-      continue;
+    const std::string_view value = address::trimmed(set == nullptr ? "" : set);
+    if (option->count() > 0 || value.empty()) continue;
+    if (value.size() > 1 && value.front() == value.back() && (value.front() == '"' || value.front() == '\'')) {
+      return variable +
+             " has quotes around its value; remove them. An env file (docker run --env-file) keeps quotes as part of "
+             "the value";
     }
-    try {
-      for (const std::string& value : values) option->add_result(value);
-      option->run_callback();
-    } catch (const CLI::Error& error) {
-      return source + ": " + error.what();
-    }
+    if (auto wrong = fill(option, {std::string(value)}, Origin::kEnvironment, variable); !wrong.empty()) return wrong;
   }
   return {};
+}
+
+std::string Flags::fill_from_file(const Configured& configured) {
+  for (const auto& [flag, option] : options_) {
+    const std::string key = key_of(flag);
+    const auto values = option->count() > 0 ? std::nullopt : configured(key);
+    if (!values) continue;
+    const std::string source = "the key " + key + " in syzygy.toml";
+    if (commands_.contains(flag)) {
+      return source + " is not allowed, because a change to the repository could then run any command. Use " + flag +
+             " or " + variable_of(key);
+    }
+    if (values->empty()) return source + " must be a string, an integer, a boolean or a list of strings";
+    if (auto wrong = fill(option, *values, Origin::kFile, source); !wrong.empty()) return wrong;
+  }
+  return {};
+}
+
+std::string Flags::fill(CLI::Option* option, const std::vector<std::string>& values, Origin origin,
+                        const std::string& source) {
+  filled_[option] = origin;
+  try {
+    for (const std::string& value : values) option->add_result(value);
+    option->run_callback();
+  } catch (const CLI::Error& error) {
+    return source + ": " + error.what();
+  }
+  return {};
+}
+
+Origin Flags::origin(const std::string& flag) const {
+  const CLI::Option* option = app_->get_option_no_throw(flag);
+  if (const auto found = filled_.find(option); found != filled_.end()) return found->second;
+  return option != nullptr && option->count() > 0 ? Origin::kCommandLine : Origin::kDefault;
 }
 
 void Flags::keys(std::set<std::string>& into) const {
@@ -160,13 +175,20 @@ void add_target(Flags& flags, Settings& s) {
   flags.text("--target", s.target, "Name of the application's schema, the same in every cluster, e.g. orders-prod");
 }
 void add_party(Flags& flags, Settings& s) {
-  flags.text("--party", s.party, "Stable name of this cluster, e.g. eu-west; not a host or pod name");
+  flags.configure_alias(flags.text("--party,--region", s.party,
+                                   "Stable name of this region or cluster, e.g. eu-west; not a host or pod name"));
+}
+void add_regions(Flags& flags, Settings& s) {
+  flags.list("--regions", s.regions, "Names of all regions that run the application; usually set in syzygy.toml");
 }
 void add_round(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Coordination");
   add_target(flags, s);
   add_party(flags, s);
-  flags.number("--quorum", s.quorum, "Number of clusters that must join before migrations are applied");
+  add_regions(flags, s);
+  flags.number("--quorum", s.quorum,
+               "Number of clusters that must join before migrations are applied [with --regions: 1 for --pre-deploy, "
+               "else all]");
   flags.list("--expect", s.expect, "Names of the clusters that must join, instead of --quorum");
   flags.text("--release", s.release, "Name of the release being deployed, e.g. v42");
   flags.duration(

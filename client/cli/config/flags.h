@@ -5,6 +5,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -17,6 +18,9 @@
 #include "client/cli/config/settings.h"
 
 namespace syzygy::cli {
+
+// Where a setting's value comes from, weakest first.
+enum class Origin : std::uint8_t { kDefault, kFile, kEnvironment, kCommandLine };
 
 // The flags of one command, with their configuration keys.
 class Flags {
@@ -64,8 +68,16 @@ class Flags {
   // Only on the command line, for a flag whose variable and key already configure another command.
   CLI::Option* duration_argument(const std::string& flag, Duration& value, const std::string& help);
 
-  // Fills unset flags from the environment, then from the file. Returns an error, or an empty string.
-  std::string fill(const std::function<const char*(const std::string&)>& environment, const Configured& configured);
+  // Gives the flag's second name a variable and a key too. Within one source, the first name wins.
+  CLI::Option* configure_alias(CLI::Option* option);
+
+  // Each fills the flags that are still unset, so call them in this order. They return an error, or an empty string.
+  std::string fill_from_environment(const std::function<const char*(const std::string&)>& environment);
+  std::string fill_from_file(const Configured& configured);
+
+  [[nodiscard]] bool has(const std::string& flag) const { return app_->get_option_no_throw(flag) != nullptr; }
+  // kDefault also for a flag that this command does not have.
+  [[nodiscard]] Origin origin(const std::string& flag) const;
 
   // --config has no configuration key, because it names the configuration file.
   void accept_config(std::string& config) const { app_->add_option("--config", config, "Configuration file"); }
@@ -74,10 +86,14 @@ class Flags {
 
  private:
   CLI::Option* keep(const std::string& flag, CLI::Option* option);
+  // `source` names the variable or key in an error.
+  std::string fill(CLI::Option* option, const std::vector<std::string>& values, Origin origin,
+                   const std::string& source);
 
   CLI::App* app_;
   std::vector<std::pair<std::string, CLI::Option*>> options_;
   std::set<std::string> commands_;  // the flags declared by command()
+  std::map<const CLI::Option*, Origin> filled_;
 };
 
 struct Commands {
@@ -107,9 +123,9 @@ void declare_operators(CLI::App& app, Commands& commands, Settings& s);  // stat
 void declare_files(CLI::App& app, Commands& commands, Settings& s);      // lint, explain, plan, split, check
 void declare_local(CLI::App& app, Commands& commands, Settings& s);      // init, new, list, redo
 
-// Completes the settings of a command that can run without a daemon, after fill(). Returns an error, or an empty
-// string.
-std::string resolve_local(Settings& s, const Arguments& arguments,
+// Completes the settings of a command that can run without a daemon, once every source has been read. Returns an
+// error, or an empty string.
+std::string resolve_local(const Flags& flags, Settings& s, const Arguments& arguments,
                           const std::function<const char*(const std::string&)>& environment);
 
 void declare_backfill(CLI::App& app, Commands& commands, Settings& s);  // for declare_operators()
@@ -119,6 +135,7 @@ void add_daemon(Flags& flags, Settings& s);
 void add_output(Flags& flags, Settings& s);
 void add_target(Flags& flags, Settings& s);
 void add_party(Flags& flags, Settings& s);
+void add_regions(Flags& flags, Settings& s);
 void add_round(Flags& flags, Settings& s);  // party, quorum and timeouts
 void add_vote(Flags& flags, Settings& s);
 void add_database(Flags& flags, Settings& s);

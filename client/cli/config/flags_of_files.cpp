@@ -106,7 +106,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->text("--since", args.since,
               "Instead of a file: every migration without a stage marker added since this git revision");
   flags->yes("--check", args.check, "Write nothing; exit 1 if there is something to split");
-  flags->yes("--diff", args.diff, "Write nothing; show what would be written");
+  flags->configure_alias(flags->yes("--diff,--dry-run", args.diff, "Write nothing; show what would be written"));
   flags->yes("--organize", args.organize, "Only sort the statements by stage, without rewriting them");
   flags->each("--default", args.bridging_defaults,
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");

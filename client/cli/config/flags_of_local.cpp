@@ -12,6 +12,13 @@ bool reads_database_url(const Settings& s) {
   return s.local || s.command == "list" || s.command == "backfill";
 }
 
+// A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
+// The checks of a pull request never connect unasked.
+bool deploys_with_database_url(const Flags& flags, const Settings& s) {
+  static const std::set<std::string> kCommands{"migrate", "run", "wait", "can-deploy", "doctor", "workload"};
+  return !s.regions.empty() && kCommands.contains(s.command) && flags.origin("--database") == Origin::kDefault;
+}
+
 // A pipeline must never become a local run because a file or a variable says so.
 std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
   if (args.local_given) {
@@ -26,7 +33,7 @@ std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
 
 }  // namespace
 
-std::string resolve_local(Settings& s, const Arguments& arguments,
+std::string resolve_local(const Flags& flags, Settings& s, const Arguments& arguments,
                           const std::function<const char*(const std::string&)>& environment) {
   if (const auto* args = std::get_if<MigrateArgs>(&arguments); args != nullptr && s.local) {
     if (std::string conflict = conflict_with_local(s, *args); !conflict.empty()) return conflict;
@@ -37,7 +44,8 @@ std::string resolve_local(Settings& s, const Arguments& arguments,
     s.target.clear();
     s.party.clear();
   }
-  if (const char* url = environment("DATABASE_URL"); url != nullptr && s.database.empty() && reads_database_url(s)) {
+  const bool reads_url = reads_database_url(s) || deploys_with_database_url(flags, s);
+  if (const char* url = environment("DATABASE_URL"); url != nullptr && s.database.empty() && reads_url) {
     s.database = address::trimmed(url);
     s.database_from_url = !s.database.empty();
   }

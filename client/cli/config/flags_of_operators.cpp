@@ -200,7 +200,7 @@ void declare_doctor(CLI::App& app, Commands& commands, Settings& s) {
   auto [sub, flags] =
       add_command(commands, app, "doctor", "Diagnose the daemon, database and migrations, and suggest fixes");
   add_target(*flags, s);
-  flags->text("--party", s.party, "The name of this cluster");
+  add_party(*flags, s);
   sub->add_flag("--local", s.local, "Skip the daemon; --database defaults to DATABASE_URL. Only on the command line");
   add_database(*flags, s);
   add_replicas(*flags, s);

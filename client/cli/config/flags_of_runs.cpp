@@ -1,4 +1,4 @@
-// Commands that run migrations or wait for them: migrate, exec, wait, can-deploy, vote, presence, sidecar.
+// Commands that run migrations or wait for them: migrate, exec, wait, can-deploy, vote, presence, run, sidecar.
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
@@ -7,7 +7,7 @@ namespace {
 void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<MigrateArgs>("migrate");
   auto [sub, flags] =
-      add_command(commands, app, "migrate", "Wait for the other clusters, then apply pending migrations once");
+      add_command(commands, app, "migrate", "Apply pending migrations once, in coordination with the other regions");
   flags->yes("--local", s.local,
              "Migrate a development database without a daemon or release gate; --database defaults to DATABASE_URL. "
              "Refused if a daemon coordinates the database");
@@ -26,7 +26,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   }
   add_deployment(*flags, s);
   add_stages(*flags, s);
-  flags->yes("--plan", args.plan_only, "Print the plan (order, stages, hash) without applying it");
+  flags->configure_alias(
+      flags->yes("--plan,--dry-run", args.plan_only, "Print the plan (order, stages, hash) without applying it"));
   add_range(*flags, s);
   const Flags::Group locks(*flags, "Locks and timeouts");
   flags->duration("--lock-timeout", s.lock_timeout,
@@ -58,8 +59,14 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   });
   sub->footer(std::string(R"(Examples:
   syzygy migrate --local                                                # a development database, from DATABASE_URL
+  syzygy migrate --pre-deploy                                           # with regions in syzygy.toml: before a region deploys
+  syzygy migrate --post-deploy                                          # after it has deployed, and on a schedule
   syzygy migrate --target orders --party eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
   syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this cluster's rollout
+
+With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
+and exits 0 while its migrations are pending unless --timeout is set. Once instances report, it implies --unattended, and votes only
+for a release that the region is running.
 
 )") + kExitCodesHelp);
 }
@@ -168,7 +175,7 @@ void declare_vote(CLI::App& app, Commands& commands, Settings& s) {
   auto [sub, flags] =
       add_command(commands, app, "vote", "Approve a pending plan without applying it, or withdraw a vote");
   add_target(*flags, s);
-  flags->text("--party", s.party, "The party that votes, e.g. dba");
+  flags->configure_alias(flags->text("--party,--region", s.party, "The region or approver that votes, e.g. dba"));
   flags->text("--plan-hash", args.plan_hash, "The plan hash from syzygy status; its first 8 digits are enough");
   flags->duration("--vote-for", s.vote_for, "How long the vote remains valid [7d]");
   flags->yes("--withdraw", args.withdraw, "Withdraw this party's vote");
@@ -236,23 +243,55 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
 --open can drop a column that running code still uses. Check the instances first with syzygy presence.)");
 }
 
+// The flags of the commands that report an instance.
+template <class Args>
+void add_instance(Flags& flags, Settings& s, Args& args) {
+  add_target(flags, s);
+  add_party(flags, s);
+  add_regions(flags, s);
+  flags.text("--release", s.release, "The release that this instance runs");
+  flags.text("--instance-file", args.instance_file,
+             "Store the instance ID in this file, so that a restarted process can report that its predecessor stopped");
+  flags.duration("--start-within", args.start_within,
+                 "Let the application start after this long if the daemon is unreachable [30s]");
+}
+
+void declare_run(CLI::App& app, Commands& commands, Settings& s) {
+  auto& args = commands.arguments_of<RunArgs>("run");
+  auto [sub, flags] = add_command(commands, app, "run", "Run an instance of the application, and report its release");
+  add_instance(*flags, s, args);
+  flags->duration("--timeout", s.timeout, "How long to wait for the release's pre-deploy migrations [30m]");
+  flags->yes("--allow-incompatible", args.allow_incompatible,
+             "Start the command even if the release is incompatible with the schema");
+  add_directory(*flags, s);
+  add_dialect(*flags, s);
+  add_stages(*flags, s);
+  add_database(*flags, s);
+  add_daemon(*flags, s);
+  sub->add_option("command", args.command, "The command and its arguments, after --")->required();
+  sub->positionals_at_end();
+  sub->footer(R"(Examples:
+  syzygy run -- ./server --port 8080                # with syzygy.toml, SYZYGY_REGION and SYZYGY_RELEASE
+  syzygy run --target orders --region eu-west --release v42 --dir migrations -- ./server
+
+It waits for the release's pre-deploy migrations, starts the command, forwards signals to it, and reports the end when the command
+and all its descendants have exited. The database is optional, and is only read. Without --dir, the daemon's record of the release is used.
+
+Exit codes: 0 or any other code of the command; 2 usage; 65 the release is incompatible with the schema; 81 its migrations were not applied in time;
+126 the command cannot be executed; 127 the command was not found; 128+n interrupted by signal n.)");
+}
+
 void declare_sidecar(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<SidecarArgs>("sidecar");
   auto [sub, flags] =
       add_command(commands, app, "sidecar", "Report an application instance's release until the instance stops");
-  add_target(*flags, s);
-  add_party(*flags, s);
-  flags->text("--release", s.release, "The release that this instance runs");
-  flags->text(
-      "--instance-file", args.instance_file,
-      "Store the instance ID in this file, so that a restarted sidecar can report that its predecessor stopped");
+  add_instance(*flags, s, args);
   flags->text("--probe-file", args.probe_file, "Create this file when the application may start");
   flags->number("--probe-port", args.probe_port, "Answer on this port (HTTP 200) when the application may start");
   flags->text("--process", args.process,
               "Name of the application's process, whose exit is reported [report when the sidecar is stopped]");
-  flags->text("--pid-file", args.pid_file, "Like --process, with a file that contains the process ID");
-  flags->duration("--start-within", args.start_within,
-                  "Let the application start after this long if the daemon is unreachable [30s]");
+  flags->text("--pid-file", args.pid_file,
+              "File with the ID of the application's process; the sidecar ends with that process");
   add_daemon(*flags, s);
   sub->footer(R"(Examples:
   syzygy sidecar --target orders --party eu-west --release v42 --probe-file /run/syzygy/may-start   # in a Kubernetes pod
@@ -265,6 +304,7 @@ An unreachable daemon never stops the application. Exit codes: 0 stopped; 2 usag
 
 void declare_runs(CLI::App& app, Commands& commands, Settings& s) {
   declare_migrate(app, commands, s);
+  declare_run(app, commands, s);
   declare_exec(app, commands, s);
   declare_wait(app, commands, s);
   declare_can_deploy(app, commands, s);

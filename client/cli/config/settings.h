@@ -34,6 +34,7 @@ struct Settings {
   // Coordination.
   std::string target;
   std::string party;
+  std::vector<std::string> regions;  // the project's regions; the quorum, unless one of the next two is set
   std::optional<std::uint32_t> quorum;
   std::vector<std::string> expect;
   std::string release;
@@ -46,7 +47,8 @@ struct Settings {
   Duration vote_for{std::chrono::hours{24 * 7}};
   Duration hold{0};
   bool unattended = false;
-  bool local = false;  // a development database, without a daemon; `target` and `party` are then empty
+  bool exits_when_pending = false;  // a voter exits 0 instead of waiting for the release gate or a backfill
+  bool local = false;               // a development database, without a daemon; `target` and `party` are then empty
 
   // The database.
   std::string database;

@@ -1,4 +1,4 @@
-// exit_codes.h - the process's exit codes. docs/commands.md and `syzygy --help` list the same codes.
+// exit_codes.h - the process's exit codes. docs/commands.md and `syzygy --help-all` list the same codes.
 #pragma once
 
 #include "base/result.h"

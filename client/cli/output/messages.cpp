@@ -44,7 +44,9 @@ std::string step_text(const v1::Round& round) {
 
 std::string gathering_line(const v1::Target& target, const v1::Round& round) {
   const auto names = counted(round);
-  std::string line = fmt::format("{} of {} here", round.present(), round.quorum().parties());
+  const auto needed = round.quorum().parties();
+  std::string line = round.present() > needed ? fmt::format("{} here, {} needed", round.present(), needed)
+                                              : fmt::format("{} of {} here", round.present(), needed);
   if (!names.empty()) line += ": " + joined(names);
   if (const std::string absent = missing_text(round); !absent.empty()) line += "; " + absent;
   std::vector<std::string> visitors;

@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "client/cli/output/daemon_text.h"
+#include "client/cli/output/region_terms.h"
 
 namespace syzygy::cli {
 namespace {
@@ -40,7 +41,10 @@ std::string directory_flags(const Settings& settings) {
 
 std::string round_flags(const Settings& settings) {
   if (settings.local) return " --local";
-  std::string text = flag_text("--party", settings.party, "");
+  std::string text = flag_text(settings.regions.empty() ? "--party" : "--region", settings.party, "");
+  std::string regions;
+  for (const std::string& region : settings.regions) regions += (regions.empty() ? "" : ",") + region;
+  text += flag_text("--regions", regions, "");
   if (settings.quorum) text += " --quorum " + std::to_string(*settings.quorum);
   for (const std::string& party : settings.expect) text += flag_text("--expect", party, "");
   return text + flag_text("--release", settings.release, "");
@@ -67,12 +71,12 @@ std::string daemon_flags(const Settings& settings) {
 
 std::string error_text(const Settings& settings, const Error& error) {
   if (error.reason == "TARGET_UNKNOWN") {
-    return "target " + legible(settings.target) +
-           " not found: no party has joined it and it has no settings. List the known targets with: " +
+    return "target " + legible(settings.target) + " not found: no " + party_term(settings) +
+           " has joined it and it has no settings. List the known targets with: " +
            suggest(suggested::kTargetList, command_flags(settings));
   }
   if (error.reason != "UNAUTHENTICATED" || settings.token_file.empty())
-    return complete_daemon_text(settings, error.message);
+    return complete_daemon_text(settings, in_region_terms(settings, error.message));
   return "the daemon rejected the token in " + legible(settings.token_file) +
          ": it is invalid or revoked. Pass a valid token with --token-file";
 }

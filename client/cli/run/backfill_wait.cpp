@@ -48,7 +48,7 @@ void name_incomplete(Ended& ended, const migration::Snapshot& snapshot, const Mi
 
 bool BackfillWait::runs_again(Ended& ended) {
   const Migrations::SeenBackfills seen = migrations_.take_seen_backfills();
-  const bool succeeded = ended.exit_code == kExitOk && ended.outcome != "voted";
+  const bool succeeded = ended.exit_code == kExitOk && ended.outcome != "voted" && ended.outcome != "pending";
   const bool again = succeeded && seen.incomplete && await(ended, seen.waiting);
   context_.reporter.show("");
   static_cast<void>(migrations_.take_seen_backfills());
@@ -101,6 +101,11 @@ bool BackfillWait::await(Ended& ended, bool left_out) {
     const std::string text = waiting_text(*plan, backfill, cause_of(backfill, migrations_, flags));
     if (backfill.state() == migration::BackfillState::kCancelled)
       return stop_waiting(ended, kExitGate, "timeout", text);
+    if (context_.settings.exits_when_pending) {
+      for (const WaitingStep& step : plan->waiting) ended.pending.push_back(step.id.value);
+      return stop_waiting(ended, kExitOk, "pending",
+                          text + "\nA later run applies the rest when the backfill is complete.");
+    }
     if (over) {
       return stop_waiting(ended, kExitGate, "timeout",
                           text + "\nRerun this command when the backfill is complete, or raise --timeout");

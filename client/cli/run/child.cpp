@@ -34,7 +34,71 @@ std::vector<std::string> merged_environment(const std::vector<std::pair<std::str
   return out;
 }
 
+// In the child, between fork() and exec(), while all signals are blocked. A signal that was ignored when this program
+// started stays ignored, as under nohup.
+void restore_signals() {
+  for (int signal = 1; signal < NSIG; ++signal) {
+    struct sigaction before{};
+    if (::sigaction(signal, nullptr, &before) != 0) continue;
+    if (before.sa_handler != SIG_IGN || signal == SIGPIPE) ::signal(signal, SIG_DFL);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+}
+
+// The errno of a failed exec(), or 0 if the pipe was closed by a successful one.
+int exec_error(int pipe) {
+  int why = 0;
+  while (::read(pipe, &why, sizeof why) < 0 && errno == EINTR) {
+  }
+  ::close(pipe);
+  return why;
+}
+
 }  // namespace
+
+Spawned spawn(const std::vector<std::string>& command,
+              const std::vector<std::pair<std::string, std::string>>& environment, Terminal terminal) {
+  // Everything that allocates happens before the fork: other threads may hold the allocator's lock at that moment.
+  std::vector<std::string> arguments = command;
+  std::vector<std::string> variables = merged_environment(environment);
+  const std::vector<char*> argv = pointers(arguments);
+  const std::vector<char*> envp = pointers(variables);
+  int error_pipe[2];
+  if (::pipe2(error_pipe, O_CLOEXEC) != 0) return {.code = 126};
+  const bool detached = terminal == Terminal::kDetached;
+  const pid_t parent = ::getpid();
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &before);  // this process's handlers must not run in the child
+  const pid_t pid = ::fork();
+  if (pid == 0) {
+    if (detached) ::setpgid(0, 0);
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != parent) ::_exit(126);  // the parent died before prctl()
+    restore_signals();
+    if (detached && ::isatty(STDIN_FILENO) == 1) {
+      const int null = ::open("/dev/null", O_RDONLY);
+      if (null >= 0) ::dup2(null, STDIN_FILENO);
+    }
+    ::execvpe(argv[0], argv.data(), envp.data());
+    const int why = errno;
+    static_cast<void>(!::write(error_pipe[1], &why, sizeof why));
+    ::_exit(126);
+  }
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  ::close(error_pipe[1]);
+  const int why = exec_error(error_pipe[0]);
+  if (pid < 0) return {.code = 126};
+  if (why == 0) return {.pid = pid};
+  while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+  }
+  return {.code = why == ENOENT ? 127 : 126};
+}
+
+int shell_code(int status) { return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status); }
 
 Child::~Child() {
   if (pid_ > 0 && !ended_) {
@@ -46,51 +110,15 @@ Child::~Child() {
 
 int Child::start(const std::vector<std::string>& command,
                  const std::vector<std::pair<std::string, std::string>>& environment) {
-  // Everything that allocates happens before the fork: other threads may hold the allocator's lock at that moment.
-  std::vector<std::string> arguments = command;
-  std::vector<std::string> variables = merged_environment(environment);
-  const std::vector<char*> argv = pointers(arguments);
-  const std::vector<char*> envp = pointers(variables);
-  int error_pipe[2];
-  if (::pipe2(error_pipe, O_CLOEXEC) != 0) return 126;
-  const bool terminal = ::isatty(STDIN_FILENO) == 1;
-  const pid_t parent = ::getpid();
-  pid_ = ::fork();
-  if (pid_ == 0) {
-    ::setpgid(0, 0);
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != parent) ::_exit(126);  // the parent died before prctl()
-    for (const int signal : {SIGINT, SIGTERM, SIGPIPE}) ::signal(signal, SIG_DFL);
-    struct sigaction hang_up{};
-    if (::sigaction(SIGHUP, nullptr, &hang_up) == 0 && hang_up.sa_handler != SIG_IGN) ::signal(SIGHUP, SIG_DFL);
-    sigset_t none;
-    sigemptyset(&none);
-    ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    if (terminal) {
-      const int null = ::open("/dev/null", O_RDONLY);
-      if (null >= 0) ::dup2(null, STDIN_FILENO);
-    }
-    ::execvpe(argv[0], argv.data(), envp.data());
-    const int why = errno;
-    static_cast<void>(!::write(error_pipe[1], &why, sizeof why));
-    ::_exit(why == ENOENT ? 127 : 126);
+  const Spawned child = spawn(command, environment, Terminal::kDetached);
+  if (child.code != 0) {
+    ended_ = true;
+    status_ = W_EXITCODE(child.code, 0);
+    return child.code;
   }
-  ::close(error_pipe[1]);
-  if (pid_ < 0) {
-    ::close(error_pipe[0]);
-    return 126;
-  }
-  ::setpgid(pid_, pid_);  // in both processes, because either may run first
+  pid_ = child.pid;
   pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
-  int why = 0;
-  ssize_t got = 0;
-  do {
-    got = ::read(error_pipe[0], &why, sizeof why);
-  } while (got < 0 && errno == EINTR);
-  ::close(error_pipe[0]);
-  if (got <= 0) return 0;  // closed by the exec: the command runs
-  reap(true);
-  return why == ENOENT ? 127 : 126;
+  return 0;
 }
 
 bool Child::ended_within(Duration wait) {
@@ -120,6 +148,6 @@ void Child::reap(bool block) {
   ended_ = got == pid_ || got < 0;
 }
 
-int Child::code() const { return WIFSIGNALED(status_) ? 128 + WTERMSIG(status_) : WEXITSTATUS(status_); }
+int Child::code() const { return shell_code(status_); }
 
 }  // namespace syzygy::cli

@@ -5,6 +5,7 @@
 // is tied to the forking thread, so start() must be called from the main thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,23 @@
 #include "base/time.h"
 
 namespace syzygy::cli {
+
+struct Spawned {
+  int pid = -1;
+  int code = 0;  // if it did not start, a shell's exit code: 127 if it was not found, 126 if it cannot be executed
+};
+
+enum class Terminal : std::uint8_t {
+  kDetached,  // its own process group, and no input from a terminal
+  kShared,    // this process's group and standard input
+};
+
+// Starts a command that the kernel kills when the calling thread ends. The caller must reap it.
+Spawned spawn(const std::vector<std::string>& command,
+              const std::vector<std::pair<std::string, std::string>>& environment, Terminal terminal);
+
+// The exit code for a status from waitpid(), or 128 + the signal, as in a shell.
+int shell_code(int status);
 
 class Child {
  public:

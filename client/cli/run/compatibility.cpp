@@ -1,5 +1,6 @@
 #include "client/cli/run/compatibility.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "base/name.h"
@@ -81,20 +82,25 @@ v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::Appli
   return answer;
 }
 
+v1::Compatibility compatibility_at_daemon(const Context& context, Client& client, const v1::Manifest& manifest,
+                                          const v1::AppliedSteps& applied, const std::string& release, BootTime until) {
+  v1::CheckReleaseRequest request;
+  request.set_target(context.settings.target);
+  request.set_release(release);
+  *request.mutable_manifest() = with_all_stages(manifest);
+  *request.mutable_applied() = applied;
+  const Bound bound{std::min(until, plus(BootClock::now(), kDeclarationsWithin)), &context.stop};
+  const auto answer = client.check_release(request, bound);
+  return answer && answer->used_applied() ? answer->compatibility() : compatibility_of(manifest, applied, release);
+}
+
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const v1::AppliedSteps& applied, const std::string& release) {
   v1::Compatibility own = compatibility_of(manifest, applied, release);
   if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.settings.target.empty()) return own;
   int code = 0;
   const auto client = open_client(context, code);
-  if (client == nullptr) return own;
-  v1::CheckReleaseRequest request;
-  request.set_target(context.settings.target);
-  request.set_release(release);
-  *request.mutable_manifest() = with_all_stages(manifest);
-  *request.mutable_applied() = applied;
-  const auto answer = client->check_release(request, Bound{plus(BootClock::now(), kDeclarationsWithin), &context.stop});
-  return answer && answer->used_applied() ? answer->compatibility() : own;
+  return client == nullptr ? own : compatibility_at_daemon(context, *client, manifest, applied, release);
 }
 
 std::string compatibility_text(const Settings& settings, const v1::Compatibility& answer) {

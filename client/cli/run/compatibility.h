@@ -13,8 +13,14 @@ namespace syzygy::cli {
 v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::AppliedSteps& applied,
                                    const std::string& release);
 
-// The same. Before it reports a missing migration, it asks the target's daemon, which holds the operators'
-// declarations, for at most two seconds.
+// The daemon's answer for that history, which also covers running migrations and the operators' declarations. If it
+// gives none within two seconds or by `until`, that of compatibility_of().
+v1::Compatibility compatibility_at_daemon(const Context& context, Client& client, const v1::Manifest& manifest,
+                                          const v1::AppliedSteps& applied, const std::string& release,
+                                          BootTime until = BootTime::max());
+
+// The same as compatibility_of(). Before it reports a missing migration, it asks the target's daemon, which holds the
+// operators' declarations, for at most two seconds.
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const v1::AppliedSteps& applied, const std::string& release);
 

@@ -76,10 +76,17 @@ Plan from_proto(const TargetName& target, const v1::Plan& plan) {
 }
 
 std::optional<v1::Quorum> quorum_of(const Settings& settings) {
-  if (!settings.quorum && settings.expect.empty()) return std::nullopt;
   v1::Quorum quorum;
-  if (settings.quorum) quorum.set_parties(*settings.quorum);
-  for (const auto& party : settings.expect) quorum.add_roster(party);
+  if (settings.quorum || !settings.expect.empty()) {
+    quorum.set_parties(settings.quorum.value_or(0));
+    for (const auto& party : settings.expect) quorum.add_roster(party);
+  } else if (settings.regions.empty()) {
+    return std::nullopt;
+  } else if (settings.pre_deploy) {
+    quorum.set_parties(1);
+  } else {
+    for (const auto& region : settings.regions) quorum.add_roster(region);
+  }
   return quorum;
 }
 

@@ -21,9 +21,11 @@
 #include "client/cli/output/daemon_text.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/region_terms.h"
 #include "client/cli/output/result.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/convert.h"
+#include "client/cli/run/regional.h"
 #include "db/pacing.h"
 
 namespace syzygy::cli {
@@ -103,6 +105,13 @@ struct RoundLoop {
   std::optional<BootTime> cause_since = {};
   Token reported_under = {};
   bool gathering = false;
+  std::optional<Ended> deferred = {};  // set when this voter should leave its migrations to a later run
+
+  [[nodiscard]] std::string worded(const std::string& text) const { return in_region_terms(settings, text); }
+  [[nodiscard]] std::string explained(v1::Cause why) const {
+    if (why.state() == v1::ROUND_STATE_GATHERING) why.set_text(worded(why.text()));
+    return cause_text(why, command_completer(settings));
+  }
 
   void show(const happening::View& view, const RoundId& round_id) {
     if (view == nullptr) return;
@@ -111,6 +120,10 @@ struct RoundLoop {
     if (round == nullptr || round->has_outcome() || round->state() == v1::ROUND_STATE_DISSOLVED ||
         round->state() == v1::ROUND_STATE_EXPIRED)
       return;  // the final line reports the outcome
+    if (settings.exits_when_pending && is_left_to_later_run(*view, *round)) {
+      deferred = pending_end(settings, *round);
+      return;
+    }
     // The applier announces its own election.
     const bool elected =
         round->state() == v1::ROUND_STATE_ELECTED && round->applier().incarnation() == session.incarnation().value;
@@ -126,7 +139,7 @@ struct RoundLoop {
     if (!cause_since || BootClock::now() - *cause_since < kStalledAfter) return;
     cause_since.reset();
     const bool waits = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY || cause.attention() == v1::ATTENTION_WAITS;
-    if (waits && !cause.text().empty()) reporter.say(cause_text(cause, command_completer(settings)));
+    if (waits && !cause.text().empty()) reporter.say(explained(cause));
   }
 
   void leave_because(const Error& error) {
@@ -150,7 +163,8 @@ struct RoundLoop {
       }
       if (event.kind() == v1::EVENT_KIND_PARTY_REPLACED || event.kind() == v1::EVENT_KIND_SEVERED ||
           event.kind() == v1::EVENT_KIND_APPLIER_DECLINED || event.kind() == v1::EVENT_KIND_PARTY_VISITED) {
-        reporter.say(event_line(event, *changed.view));
+        const std::string line = event_line(event, *changed.view);
+        reporter.say(event.kind() == v1::EVENT_KIND_PARTY_REPLACED ? worded(line) : line);
       }
     }
     say_resync(*changed.view);
@@ -162,13 +176,13 @@ struct RoundLoop {
     resynchronises = target.has_resync();
     reporter.say(resynchronises ? resync_line(target.resync()) : "the target has resynchronised; resuming");
   }
-  void on(const happening::Notice& notice) const { reporter.say(notice.text); }
+  void on(const happening::Notice& notice) const { reporter.say(worded(notice.text)); }
   void on(const happening::Diverged& diverged) {
     std::string text;
     for (const auto& d : diverged.with) {
       const auto others = joined({d.other_parties().begin(), d.other_parties().end()});
       text += (text.empty() ? "" : "; ") +
-              (others.empty() ? "a party that has since left had a different plan"
+              (others.empty() ? worded("a party that has since left had a different plan")
                               : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
               ": " + d.first_difference();
     }
@@ -214,7 +228,7 @@ struct RoundLoop {
     SYZYGY_KILL_POINT("applier.after_claim");
     if (claimed.claim == v1::ConfirmRequest::CLAIM_DECLINED && stop.signal() == 0) {
       reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason +
-                    " (another party may be elected; if none can apply, fix this and rerun the command)");
+                    worded(" (another party may be elected; if none can apply, fix this and rerun the command)"));
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
     if (!answer && answer.error().reason == "STOPPED") {
@@ -334,7 +348,9 @@ struct RoundLoop {
         }
       }
     }
-    if (finished.ending == happening::Ending::kVoted && finished.round) {
+    if (finished.ending == happening::Ending::kVoted && finished.round && settings.exits_when_pending) {
+      out = pending_end(settings, *finished.round);
+    } else if (finished.ending == happening::Ending::kVoted && finished.round) {
       out.message = "voted, " + votes_text(*finished.round);
       out.applier_party.clear();
     } else if (finished.ending == happening::Ending::kVoted) {  // only a replaced vote enters no round
@@ -400,15 +416,15 @@ struct RoundLoop {
       const v1::Round* round = find_round(*reached.view, reached.round);
       if (round != nullptr) out.message += ": " + complete_daemon_text(settings, round_line(*reached.view, *round));
       if (out.exit_code == kExitGate && round != nullptr) {
-        out.cause = cause_text(without_deadline(round->cause()), command_completer(settings));
+        out.cause = explained(without_deadline(round->cause()));
       }
       // Uses the last cause seen while waiting, because the round may have ended since.
       if (out.exit_code == kExitNoQuorum || out.exit_code == kExitDisagree) {
-        out.cause = cause_text(without_deadline(cause), command_completer(settings));
+        out.cause = explained(without_deadline(cause));
       }
     }
     if (reached.waits_for == WaitsFor::kDaemon && !reached.contact) {
-      out.message += " (--timeout) before this process could join; the state of the other parties is unknown";
+      out.message += worded(" (--timeout) before this process could join; the state of the other parties is unknown");
     }
     if (reached.waits_for == WaitsFor::kOperator) {
       out.message += ": an INDETERMINATE round blocks this target. Inspect the database (see " +
@@ -426,6 +442,10 @@ struct RoundLoop {
     ended = out;
   }
   void on(const happening::Stopped& stopped) {
+    if (deferred && stopped.signal == 0) {
+      ended = deferred;
+      return;
+    }
     Ended out;
     out.exit_code = stopped.signal > 0 ? kExitSignalBase + stopped.signal : kExitSevered;
     out.outcome = "left";
@@ -433,7 +453,7 @@ struct RoundLoop {
         !stopped.told
             ? "stopped; could not notify the daemon, so this process counts as present until its lease expires"
         : settings.vote ? "left the round; the vote is kept for the next syzygy migrate of this target"
-                        : "left the round; the other parties continue without this process";
+                        : worded("left the round; the other parties continue without this process");
     ended = out;
   }
 };
@@ -465,7 +485,8 @@ Duration time_left(const Session& session) {
 
 Ended drive(Session& session, Runner& runner, const Context& context) {
   ProgressReporter& reporter = context.reporter;
-  if (const Settings& s = context.settings; s.hold.count() > 0 && s.hold >= s.timeout) {
+  if (const Settings& s = context.settings;
+      s.hold.count() > 0 && s.hold >= s.timeout && !s.exits_when_pending && (s.regions.empty() || !s.pre_deploy)) {
     reporter.say("--hold " + duration_text(s.hold) + " is longer than --timeout " + duration_text(s.timeout) +
                  ": this process may time out before the hold ends, and a later run must then apply the plan");
   }
@@ -476,6 +497,10 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
     reporter.tick();
     loop.say_cause();
     if (happened) std::visit([&](const auto& h) { loop.on(h); }, *happened);
+    if (!loop.ended && loop.gathering && loop.deferred) {
+      loop.gathering = false;
+      static_cast<void>(session.leave("a later run applies the migrations", false, std::nullopt));
+    }
     if (!loop.ended && loop.gathering && runner.withdraws()) {
       loop.gathering = false;
       static_cast<void>(session.leave("a migration is held by --unused-for", false, std::nullopt));
@@ -502,6 +527,7 @@ int finish(const Ended& ended, ProgressReporter& reporter, const Settings& setti
       {"by_this_process", ended.by_this_process},
       {"steps_done", ended.steps_done},
   };
+  if (!settings.regions.empty()) result["pending"] = boost::json::array(ended.pending.begin(), ended.pending.end());
   if (ended.exit_code != kExitOk) {
     Error error = plain_error(message);
     error.reason = ended.reason;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/config/settings.h"
@@ -78,6 +79,7 @@ struct Ended {
   std::size_t steps_done = 0;  // of this process's plan, by any party, including a prefix before the last round
   std::string cause = {};      // the daemon's explanation and its completed commands, printed below the message
   std::string reason = {};     // of the Error that ended the process, if one did
+  std::vector<std::string> pending = {};  // with the outcome "pending": the migrations that a later run applies
 };
 
 Ended drive(Session& session, Runner& runner, const Context& context);

@@ -7,7 +7,9 @@ from typing import Set
 
 
 def help_of(*command: str) -> str:
-    return subprocess.run([*command, "--help"], check=True, capture_output=True, text=True, timeout=60).stdout
+    """The complete help. The daemon has only --help."""
+    flag = "--help" if os.path.basename(command[0]) == "syzygyd" else "--help-all"
+    return subprocess.run([*command, flag], check=True, capture_output=True, text=True, timeout=60).stdout
 
 
 def flags_in(text: str) -> Set[str]:

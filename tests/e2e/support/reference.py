@@ -1,4 +1,4 @@
-"""Generates docs/reference.md from the `--help` of both programs."""
+"""Generates docs/reference.md from the complete help of both programs."""
 
 import re
 from collections import Counter
@@ -7,6 +7,7 @@ from typing import Iterator, List, NamedTuple, Tuple
 from .cli import commands_of, help_of
 
 SHARED_BY = 10  # an option with the same description in this many commands is described once, at the top
+SHARED_EXIT_CODES = "Exit codes: 0 success; 2 usage; the others"  # the last line for a command with no codes of its own
 
 Option = Tuple[str, str]  # its syntax and its description
 
@@ -39,7 +40,7 @@ def _options(text: str) -> List[Option]:
 
 def _commands(binary: str, words: List[str], inherited_footer: str = "") -> Iterator[Command]:
     text = help_of(binary, *words[1:])
-    head, *paragraphs = re.split(r"\n\n+", text.strip())
+    head, *paragraphs = re.split(r"\n\n+", text.split(SHARED_EXIT_CODES)[0].strip())
     summary, usage = head.split("\nUsage: ")
     lists = [part for part in paragraphs if re.match(r"Positionals:|.*:\n  -", part)]
     footer = "\n\n".join(part for part in paragraphs if part not in lists and not re.match(r".*commands:\n", part))
@@ -64,7 +65,7 @@ def reference_page(client: str, daemon: str) -> str:
     shared = sorted(option for option, count in counts.items() if count >= SHARED_BY)
     parts = [
         "# Command reference",
-        "This page is generated from `--help`; do not edit it. Defaults appear in brackets. For examples, see [commands.md](commands.md).",
+        "This page is generated from `syzygy --help-all` and `syzygyd --help`; do not edit it. Defaults appear in brackets. For examples, see [commands.md](commands.md).",
         "\n".join(f"- [{command.name}](#{command.name.replace(' ', '-')})" for command in commands if command.name.count(" ") == 1),
         "## Shared options",
         _table(shared),

@@ -1,0 +1,76 @@
+// syzygy run: waits for a release's migrations, then runs one instance of the application and reports it until it ends.
+#include <optional>
+#include <utility>
+
+#include "base/name.h"
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/run/instance_reporter.h"
+#include "client/cli/run/migrations.h"
+#include "client/cli/run/start_check.h"
+#include "client/cli/run/supervisor.h"
+
+namespace syzygy::cli {
+namespace {
+
+// nullopt without --dir.
+Result<std::optional<std::vector<Migration>>> read_release(const Context& context) {
+  const Settings& s = context.settings;
+  if (s.dir.empty()) return std::nullopt;
+  std::vector<std::string> notes;
+  auto directory = read_directory(s.dir, source_options(s, &notes));
+  for (const std::string& note : notes) context.reporter.say(note);
+  if (directory) return std::move(*directory);
+  directory.error().message += "\nIf this instance does not ship its migrations, pass --dir \"\".";
+  return std::unexpected(directory.error());
+}
+
+// Returns 0 once the application may start. The database connection is closed by then.
+int admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
+  auto directory = read_release(context);
+  if (!directory) return fail(context, plan_exit_code(directory.error()), directory.error());
+  StartCheck check(context, args, instance.client(), std::move(*directory));
+  // This comes first, because even a brief report of an old release restarts the hold.
+  if (const int code = check.await_migrations()) return code;
+  instance.begin(check.unheard_since());
+  Waker waker;
+  for (instance.step(); instance.permission().empty(); instance.step()) {
+    waker.wait(instance.due(), context.stop.fd());
+    if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
+  }
+  return check.confirm(instance.was_reported());
+}
+
+int run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
+  Waker changed;
+  Supervisor application(changed);
+  // From here on, signals go to the application. One that came earlier is seen only by this check.
+  if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
+  context.reporter.say(instance.permission());
+  if (const int code = application.start(args.command)) {
+    return fail(context, code,
+                "cannot run " + legible(args.command.front()) +
+                    (code == 127 ? ": not found; check the name and PATH" : "; check that it is an executable file"));
+  }
+  for (bool told = false; application.state() != Supervisor::State::kEnded; changed.wait(instance.due())) {
+    if (application.state() == Supervisor::State::kOnlyDescendants && !std::exchange(told, true)) {
+      context.reporter.say("the command has exited; waiting for the processes that it started");
+    }
+    instance.step();
+  }
+  return application.code();
+}
+
+}  // namespace
+
+int run_command(const Context& context, const RunArgs& args) {
+  if (const int code = require_instance(context)) return code;
+  InstanceReporter instance(context, args.instance_file, args.start_within);
+  if (const auto kept = instance.prepare(); !kept) return fail_locally(context, kept.error());
+  int code = admit_instance(context, args, instance);
+  if (code == kExitOk) code = run_instance(context, args, instance);
+  instance.end(InstanceReporter::kLastWord);
+  return code;
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,131 @@
+#include "client/cli/config/help.h"
+
+#include <map>
+#include <sstream>
+
+#include "client/cli/config/flags.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr const char* kIntroduction =
+    R"(Every flag has an environment variable, SYZYGY_<FLAG> (--lock-timeout: SYZYGY_LOCK_TIMEOUT), and a key in
+syzygy.toml (lock_timeout, at top level or under [migrate]). A flag overrides the variable, which overrides the file.
+
+Example, with target, daemon and regions in syzygy.toml, and DATABASE_URL, SYZYGY_REGION and SYZYGY_RELEASE set:
+  syzygy check                    # on each pull request
+  syzygy migrate --pre-deploy     # before a region deploys
+  syzygy run -- ./server          # each instance
+  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+
+)";
+
+constexpr const char* kProgramHelp = R"(syzygy: Coordinate zero-downtime schema migrations across clusters
+Usage: syzygy COMMAND [OPTIONS]
+
+Commands:
+  init      Find the project's migrations, and write syzygy.toml
+  new       Create the next migration
+  split     Split a migration into pre-deploy and post-deploy migrations
+  check     Check that a branch's migrations can ship in one release
+  migrate   Apply pending migrations
+  run       Run an instance of the application, and report its release
+  status    Show what each region runs, and what is pending
+  doctor    Diagnose the daemon, database and migrations
+
+To ship a release:
+  syzygy check                    # on each pull request
+  syzygy migrate --pre-deploy     # before a region deploys
+  syzygy run -- ./server          # each instance
+  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+
+In syzygy.toml:       target = "shop", daemon = "HOST:7411", regions = ["eu", "us", "ap"], hold = "2h"
+In the environment:   DATABASE_URL, SYZYGY_REGION, SYZYGY_RELEASE
+
+See syzygy COMMAND --help for a command's flags, and syzygy --help-all for all commands and the exit codes.
+)";
+
+constexpr const char* kMigrateHelp = R"(Apply pending migrations once, in coordination with the other regions
+Usage: syzygy migrate [OPTIONS]
+
+Options:
+  --pre-deploy          Apply the migrations that are safe while the old release runs
+  --post-deploy         Apply the others, once every region has deployed and the old release has stopped
+  --local               Migrate a development database, without a daemon
+  --dry-run             Print the plan without applying it
+  --region TEXT         This region's name, one of the regions in syzygy.toml [SYZYGY_REGION]
+  --release TEXT        Name of the release being deployed, e.g. v42 [SYZYGY_RELEASE]
+  --database TEXT       postgresql://user@host/db or sqlite:app.db [DATABASE_URL, with regions or --local]
+  --dir TEXT            The migrations directory
+  --hold DURATION       Time to allow for a rollback after the old release has stopped [0]
+  --timeout DURATION    How long to wait. With regions, --post-deploy waits only if this is set [30m]
+  --output TEXT         text or json [text]
+
+Examples, with target, daemon and regions in syzygy.toml:
+  syzygy migrate --local          # on a development machine
+  syzygy migrate --pre-deploy     # before a region deploys
+  syzygy migrate --post-deploy    # after a region has deployed, and on a schedule
+
+See syzygy migrate --help-all for all flags and the exit codes.
+)";
+
+constexpr const char* kSharedExitCodes =
+    "Exit codes: 0 success; 2 usage; the others are listed by syzygy --help-all.\n";
+
+}  // namespace
+
+void add_examples(CLI::App& app) {
+  app.footer(std::string(kIntroduction) + kExitCodesHelp);
+  // For the commands that do not write their own footer.
+  static const std::map<std::string, std::string> kArguments = {
+      {"vote", "--target orders --party dba --plan-hash 5f0c62a1 --reason reviewed"},
+      {"presence", "--target orders"},
+      {"presence list", "--target orders"},
+      {"presence confirm-gone", R"(us-east --target orders --reason "node lost")"},
+      {"presence forget", R"(staging --target orders --reason "wrong target")"},
+      {"presence exempt", R"(us-east --for 24h --target orders --reason "no pods there")"},
+      {"presence compatible", R"('report-*' --always --target orders --reason "reads only the views")"},
+      {"status", "--target orders --watch"},
+      {"target list", "--all"},
+      {"target archive", R"(orders-staging --reason "environment deleted")"},
+      {"target", R"(excuse orders ap-south --for 2h --reason "region down")"},
+      {"target set", R"(orders --quorum 3 --reason "three regions")"},
+      {"target excuse", R"(orders ap-south --for 2h --reason "region down")"},
+      {"target rebind", R"(orders --database postgresql://orders@new-db/orders --reason "moved")"},
+      {"history", "--database postgresql://orders@db/orders"},
+      {"history adopt", "--target orders --database postgresql://orders@db/orders --dir migrations"},
+      {"history accept",
+       R"(0003 --target orders --database postgresql://orders@db/orders --dir migrations --reason "comment fixed")"},
+      {"history mark-applied",
+       R"(0003 --database postgresql://orders@db/orders --dir migrations --reason "created by hand")"},
+      {"history repair", R"(0003 --database postgresql://orders@db/orders --reason "safe to repeat")"},
+      {"guard", "--database postgresql://orders@db/orders"},
+      {"guard install", R"(--database postgresql://postgres@db/orders --reason "fence exec runs")"},
+      {"guard remove", R"(--database postgresql://postgres@db/orders --reason "no longer needed")"},
+      {"sever", R"(--target orders --reason "wrong release")"},
+      {"leave", R"sh(--target orders --incarnation "$ID" --reason "job was cancelled")sh"},
+      {"resolve",
+       R"(--target orders --database postgresql://orders@db/orders --as failed --attest-stopped --reason "nothing was applied")"},
+      {"doctor", "--target orders --database postgresql://orders@db/orders --dir migrations"},
+      {"explain", "create-index"},
+  };
+  for (const auto& [path, arguments] : kArguments) {
+    CLI::App* command = &app;
+    std::istringstream words(path);
+    for (std::string word; words >> word;) command = command->get_subcommand(word);
+    command->footer(std::string("Example:\n  syzygy ").append(path).append(" ").append(arguments));
+  }
+}
+
+std::string short_help(const CLI::App& app) {
+  const auto chosen = app.get_subcommands();
+  if (chosen.empty()) return kProgramHelp;
+  return chosen.front()->get_name() == "migrate" ? kMigrateHelp : app.help();
+}
+
+std::string full_help(const CLI::App& app) {
+  const std::string text = app.help();
+  return text.contains("Exit codes: ") ? text : text + "\n" + kSharedExitCodes;
+}
+
+}  // namespace syzygy::cli

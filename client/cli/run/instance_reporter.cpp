@@ -1,0 +1,183 @@
+#include "client/cli/run/instance_reporter.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/name.h"
+#include "base/shell.h"
+#include "client/cli/commands/sidecar.h"
+#include "client/cli/output/exit_codes.h"
+#include "client/cli/output/messages.h"
+#include "client/cli/output/region_terms.h"
+#include "client/cli/output/suggested_command.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr Duration kAskedAgain{2'000};     // while the application is held back
+constexpr Duration kAttemptMin{200};       // minimum time for a report, even past --start-within
+constexpr Duration kRefusedAgain{60'000};  // retry interval while the connection settings are unusable
+
+}  // namespace
+
+int require_instance(const Context& context) {
+  const Settings& s = context.settings;
+  if (const int code = require(context, s.target, "--target", "orders-prod")) return code;
+  if (s.party.empty()) return fail(context, kExitUsage, missing_party_text(s));
+  if (const int code = require(context, s.release, "--release", "v42")) return code;
+  for (const auto& [what, name] :
+       {std::pair(std::string("target"), s.target), {party_term(s), s.party}, {"release", s.release}}) {
+    if (const auto good = check_name(what, name); !good) return fail_locally(context, good.error());
+  }
+  if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return fail_locally(context, endpoints.error());
+  // The release gate must see the instance whatever its region is called, and an old release may have an old list.
+  if (!is_listed(s)) context.reporter.warn(unlisted_text(s) + ". The instance is reported anyway");
+  return kExitOk;
+}
+
+InstanceReporter::InstanceReporter(const Context& context, std::string instance_file, Duration start_within)
+    : context_(context), s_(context.settings), instance_file_(std::move(instance_file)), start_within_(start_within) {
+  char host[256] = "";
+  if (::gethostname(host, sizeof(host) - 1) == 0) host_ = host;
+}
+
+Result<void> InstanceReporter::prepare() {
+  if (instance_file_.empty()) return {};
+  earlier_ = read_instances(instance_file_);
+  return write_instances(instance_file_, earlier_);
+}
+
+Client* InstanceReporter::client() {
+  int code = 0;
+  if (client_ == nullptr) client_ = open_client(context_, code);
+  return client_.get();
+}
+
+void InstanceReporter::begin(BootTime unheard_since) {
+  instance_ = random_incarnation().value;
+  keep();
+  heard_at_ = unheard_since;
+  attend_at_ = BootClock::now();
+}
+
+void InstanceReporter::end(Duration within) {
+  if (instance_.empty()) return;
+  v1::AttendRequest last = request();
+  last.set_ended(true);
+  Client* const daemon = client();
+  const bool delivered = daemon != nullptr && daemon->attend(last, Bound{plus(BootClock::now(), within), nullptr});
+  if (delivered) {
+    if (!earlier_.empty()) earlier_.pop_back();
+  } else {
+    if (reported_) {
+      context_.reporter.warn(
+          "could not report that this instance has stopped, so the release gate counts it as running. " +
+          std::string(instance_file_.empty() ? "Run"
+                                             : "Unless another process starts with the same --instance-file, run") +
+          ": syzygy presence confirm-gone " + instance_ + " --target " + for_shell(s_.target) + " --reason stopped" +
+          daemon_flags(s_));
+    }
+    earlier_.insert(earlier_.begin(), instance_);
+  }
+  instance_.clear();
+  keep();
+}
+
+void InstanceReporter::step() {
+  if (!instance_.empty() && BootClock::now() >= attend_at_) attend();
+  if (permission_.empty() && BootClock::now() - heard_at_ >= start_within_) {
+    permit("the daemon has been unreachable for " + duration_text(start_within_) +
+           ": the application may start anyway, and will be reported when the daemon is reachable");
+  }
+}
+
+BootTime InstanceReporter::due() const {
+  BootTime until = plus(BootClock::now(), kAttendDefault);
+  if (!instance_.empty()) until = std::min(until, attend_at_);
+  return permission_.empty() ? std::min(until, plus(heard_at_, start_within_)) : until;
+}
+
+v1::AttendRequest InstanceReporter::request() const {
+  v1::AttendRequest request;
+  request.set_target(s_.target);
+  request.set_party(s_.party);
+  request.set_release(s_.release);
+  request.set_instance(instance_);
+  request.set_host(host_);
+  if (!earlier_.empty()) request.set_replaces(earlier_.back());
+  return request;
+}
+
+void InstanceReporter::attend() {
+  Client* const daemon = client();
+  const BootTime now = BootClock::now();
+  if (daemon == nullptr) {
+    attend_at_ = plus(now, kRefusedAgain);
+    return permit("the application may start anyway");
+  }
+  BootTime until = plus(now, kAttempt);
+  if (permission_.empty()) until = std::min(until, std::max(plus(heard_at_, start_within_), plus(now, kAttemptMin)));
+  const bool stopping = context_.stop.signal() != 0;
+  const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &context_.stop});
+  if (answer) {
+    accepted(*answer);
+  } else if (answer.error().reason != "STOPPED") {
+    refused(answer.error());
+  }
+}
+
+void InstanceReporter::refused(const Error& error) {
+  const bool passes = may_heal(error);
+  warn((passes ? "could not report this instance to the daemon; retrying: "
+               : "the daemon rejected this instance's report: ") +
+       error.message);
+  // A rejected report is repeated just as often, because it closes the release gate for only one presence lease.
+  const double chance = std::uniform_real_distribution<double>(0, 1)(random_);
+  attend_at_ = plus(BootClock::now(), backoff_.pause(chance, error.retry_after));
+  if (!passes) permit("the application may start anyway");
+}
+
+void InstanceReporter::accepted(const v1::AttendResponse& answer) {
+  const BootTime now = BootClock::now();
+  heard_at_ = now;
+  reported_ = true;
+  backoff_.reset();
+  warned_.clear();
+  if (!earlier_.empty()) {
+    earlier_.pop_back();
+    keep();
+  }
+  const Duration apart{answer.renew_after().seconds() * 1'000 + answer.renew_after().nanos() / 1'000'000};
+  // No jitter: the daemon chooses each interval so that reports arrive in batches, which is cheapest for it.
+  attend_at_ = earlier_.empty() ? plus(now, apart.count() > 0 ? apart : kAttendDefault) : now;
+  if (answer.notice() != notice_) {
+    notice_ = answer.notice();
+    if (!notice_.empty()) context_.reporter.say(legible(notice_));
+  }
+  if (answer.hold_back() && permission_.empty()) {
+    attend_at_ = std::min(attend_at_, plus(now, kAskedAgain));
+    return;
+  }
+  permit("release " + legible(s_.release) + " of " + legible(s_.target) + " in " + legible(s_.party) +
+         ": reported, and the application may start");
+}
+
+void InstanceReporter::permit(std::string why) {
+  if (permission_.empty()) permission_ = std::move(why);
+}
+
+void InstanceReporter::keep() {
+  if (instance_file_.empty()) return;
+  std::vector<std::string> all = earlier_;
+  if (!instance_.empty()) all.insert(all.begin(), instance_);
+  if (const auto kept = write_instances(instance_file_, all); !kept) warn(kept.error().message);
+}
+
+void InstanceReporter::warn(const std::string& text) {
+  if (text != warned_) context_.reporter.warn(text);
+  warned_ = text;
+}
+
+}  // namespace syzygy::cli

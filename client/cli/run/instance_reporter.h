@@ -1,0 +1,78 @@
+// instance_reporter.h - reports one application instance to the daemon, for `syzygy run` and `syzygy sidecar`.
+//
+// A daemon outage never prevents the application from starting or running. An end that cannot be reported is left to
+// the next process with the same instance file. The caller drives it: step() whenever due() has come. Belongs to one
+// thread.
+#pragma once
+
+#include <memory>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "client/cli/commands/commands.h"
+#include "client/cpp/backoff.h"
+
+namespace syzygy::cli {
+
+// Checks the settings that a report needs, and warns about a region that is not listed. Returns 0, or prints the error
+// and returns the exit code.
+int require_instance(const Context& context);
+
+class InstanceReporter {
+ public:
+  static constexpr Duration kAttempt{5'000};    // one report, over all endpoints
+  static constexpr Duration kLastWord{10'000};  // for the report of the end, if this process then exits
+
+  // `context` must outlive it. `instance_file` may be empty.
+  InstanceReporter(const Context& context, std::string instance_file, Duration start_within);
+
+  // Reads the instance file, and checks that it can be written. Errors: those of write_instances().
+  Result<void> prepare();
+
+  // Null if the connection settings are unusable, for example if a secret is not mounted yet. Each call retries.
+  Client* client();
+
+  // Starts to report a new instance. The daemon has not answered since `unheard_since`.
+  void begin(BootTime unheard_since = BootClock::now());
+  // Reports the end of the instance, if there is one.
+  void end(Duration within);
+
+  void step();
+  [[nodiscard]] BootTime due() const;
+
+  [[nodiscard]] bool has_instance() const { return !instance_.empty(); }
+  [[nodiscard]] bool was_reported() const { return reported_; }
+  // Empty until the application may start, and then a sentence that says why it may.
+  [[nodiscard]] const std::string& permission() const { return permission_; }
+
+ private:
+  static constexpr Duration kAttendDefault{20'000};  // report interval until the daemon sets one
+
+  [[nodiscard]] v1::AttendRequest request() const;
+  void attend();
+  void refused(const Error& error);
+  void accepted(const v1::AttendResponse& answer);
+  void permit(std::string why);
+  void keep();
+  void warn(const std::string& text);
+
+  const Context& context_;
+  const Settings& s_;
+  const std::string instance_file_;
+  const Duration start_within_;
+  std::string host_;
+  std::shared_ptr<Client> client_;
+  std::string instance_;              // the current instance; empty after the application exits
+  std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
+  std::string permission_;
+  bool reported_ = false;  // a daemon has accepted a report from this process
+  BootTime heard_at_{};    // the last response from a daemon
+  BootTime attend_at_{};
+  Backoff backoff_{Duration{500}, kAttendDefault};
+  std::string notice_;
+  std::string warned_;
+  std::mt19937_64 random_{std::random_device{}()};
+};
+
+}  // namespace syzygy::cli

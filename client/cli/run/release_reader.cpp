@@ -1,0 +1,50 @@
+#include "client/cli/run/release_reader.h"
+
+#include <utility>
+
+#include "client/cli/run/manifest.h"
+#include "client/cli/run/migrations.h"
+
+namespace syzygy::cli {
+namespace {
+
+PlanRequest whole_pre_deploy_request(const Settings& settings) {
+  PlanRequest request = plan_request(settings);
+  request.stage = PlanStage::kPreDeploy;
+  request.to.reset();
+  return request;
+}
+
+}  // namespace
+
+ReleaseReader::ReleaseReader(const Context& context, std::vector<Migration> directory)
+    : directory_(std::move(directory)),
+      request_(whole_pre_deploy_request(context.settings)),
+      database_(context, directory_, request_) {}
+
+Result<ReleaseState> ReleaseReader::read_database() {
+  const auto lack = database_.look();
+  if (!database_.history()) return std::unexpected(lack.error());
+  ReleaseState state;
+  if (lack) {
+    state.pending = lack->steps;
+  } else {
+    state.plan_error = lack.error();
+  }
+  state.manifest = manifest_of(directory_, lack ? lack->stages : StageHints{});
+  state.applied = applied_list_of(database_.history_to_compare());
+  return state;
+}
+
+Result<ReleaseState> ReleaseReader::compare_with(const v1::Target& target) {
+  if (awaited_ == nullptr) awaited_ = awaited_of(directory_, request_);
+  const auto lack = awaited_->lacks(target);
+  if (!lack) return std::unexpected(lack.error());
+  ReleaseState state;
+  state.pending = lack->steps;
+  state.history_known = !lack->unknown;
+  state.manifest = manifest_of(*awaited_->directory(), lack->stages);
+  return state;
+}
+
+}  // namespace syzygy::cli
