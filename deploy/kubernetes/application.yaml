@@ -572,6 +572,7 @@ spec:
                     echo "hint: correct syzygy.postDeploy.rollout.selector, or set syzygy.postDeploy.rollout.enabled=false to vote without this check."
                     exit 1
                   }
+                  [ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
                   while :; do
                     [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout
                     [ -z "$stopping" ] || exit 143

@@ -125,6 +125,7 @@ class RenderedTest(unittest.TestCase):
             "syzygy.jobs.toleration=a": "toleration",
             "syzygy.backfill.enabled=true,syzygy.backfill.runFor=0": "syzygy.backfill.runFor",
             "syzygy.backfill.duration=1h": "duration",
+            "syzygy.regions={us-east,ap-south}": "eu-west is not one of syzygy.regions",
             f"{ONLY_BACKFILL},syzygy.database.secret=": "syzygy.database.secret",
         }.items():
             with self.subTest(values), self.assertRaisesRegex(ValueError, re.escape(words)):
@@ -134,6 +135,7 @@ class RenderedTest(unittest.TestCase):
         for values in (
             "",
             "syzygy.expect={eu-west,us-east}",
+            "syzygy.party=,syzygy.region=us-east,syzygy.regions={eu-west,us-east}",
             "syzygy.reader.secret=reader",
             "syzygy.daemon.secret=",
             "syzygy.sidecar.enabled=false,syzygy.wait.enabled=false",
@@ -393,6 +395,21 @@ class PlayedTest(unittest.TestCase):
         us.upgrade("v2", v2)
         self.assertEqual(last.wait(BOUND), 0, last.output())
         self.assertEqual(self.columns(), "id phone")
+
+    def test_the_regions_come_from_the_values_or_from_syzygy_toml(self) -> None:
+        eu = self.regions[0]
+        eu.upgrade("v1", USERS)
+        eu.upgrade("v2", NO_EMAIL)
+        listed = {**NO_EMAIL, "syzygy.toml": 'regions = ["eu-west", "us-east"]'}
+        for files, settings, said in (
+            (listed, "syzygy.regions=null", "us-east is missing"),
+            (listed, "syzygy.regions={eu-west,ap-south}", "ap-south is missing"),
+            (NO_EMAIL, "syzygy.regions=null", "1 applied"),
+        ):
+            eu.render("v2", files, settings)
+            after = eu.job("CronJob")
+            self.assertEqual(after.wait(BOUND), 0, after.output())
+            self.assertIn(said, after.output())
 
     def test_a_closed_gate_does_not_fail_the_cron_job(self) -> None:
         eu = self.regions[0]

@@ -9,7 +9,7 @@ resources:
 syzygy:
   target: orders-prod
   party: eu-west # differs from cluster to cluster
-  regions: 3
+  regions: 3 # or their names, as in [eu-west, us-east, ap-south]
   migrations:
     image: "{{ .Values.image }}"
   database:

@@ -8,10 +8,12 @@ image: # the full Syzygy image; the client-only image lacks the shell and kubect
 imagePullSecrets: [] # for the Jobs, for example [{name: registry}]; the application's pods use their own
 
 target: "" # required: the name that all clusters share, for example orders-prod
-party: "" # required: this cluster's name, for example eu-west
+region: "" # required: this cluster's name, for example eu-west
+party: "" # another name for `region`; it takes precedence
 release: "" # template; default: the tag or digest of migrations.image. Required if that is `latest` or missing
-regions: 1 # a post-deploy migration runs when this many clusters have voted for a release that contains it
-expect: [] # the names of those clusters, instead of `regions`
+# The clusters that must vote for a release before its post-deploy migrations run: their names, as in [eu-west, us-east], or their number.
+regions: "" # default: `regions` or `expect` in syzygy.toml, or else 1
+expect: [] # the names of all voters, if they are not just the regions
 
 daemon:
   address: syzygyd.syzygy.svc:7411 # separate several addresses with commas

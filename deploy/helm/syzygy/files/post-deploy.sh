@@ -91,6 +91,9 @@ check_rollout() {
   exit 1
 }
 
+# The default quorum, which --quorum overrides. It must not override the project's own list of regions.
+[ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
+
 while :; do
   [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout
   [ -z "$stopping" ] || exit 143

@@ -30,12 +30,26 @@
 {{- $release -}}
 {{- end -}}
 
+{{- define "syzygy.region" -}}
+{{- .Values.syzygy.party | default .Values.syzygy.region | default "" -}}
+{{- end -}}
+
+{{- /* The names in syzygy.regions, separated by commas. Empty if that is a number. */ -}}
+{{- define "syzygy.regionNames" -}}
+{{- if kindIs "slice" .Values.syzygy.regions }}{{ join "," .Values.syzygy.regions }}{{ end -}}
+{{- end -}}
+
 {{- define "syzygy.check" -}}
 {{- $s := .Values.syzygy -}}
-{{- range $key := list "target" "party" -}}
-{{- if not (get $s $key) -}}
-{{- fail (printf "syzygy.%s is missing" $key) -}}
+{{- $region := include "syzygy.region" . -}}
+{{- if not $s.target -}}
+{{- fail "syzygy.target is missing" -}}
 {{- end -}}
+{{- if not $region -}}
+{{- fail "syzygy.party is missing: set it, or syzygy.region, to this cluster's name" -}}
+{{- end -}}
+{{- if and (include "syzygy.regionNames" .) (not (has $region $s.regions)) -}}
+{{- fail (printf "the region %s is not one of syzygy.regions (%s). Correct the name, or add it to that list" $region (join ", " $s.regions)) -}}
 {{- end -}}
 {{- if not (tpl $s.migrations.image .) -}}
 {{- fail "syzygy.migrations.image is missing: set it to the application's image, for example \"{{ .Values.image }}\"" -}}
@@ -81,7 +95,7 @@ seccompProfile:
 - name: SYZYGY_TARGET
   value: {{ .Values.syzygy.target | quote }}
 - name: SYZYGY_PARTY
-  value: {{ .Values.syzygy.party | quote }}
+  value: {{ include "syzygy.region" . | quote }}
 - name: SYZYGY_RELEASE
   value: {{ include "syzygy.release" . | quote }}
 {{- if .Values.syzygy.daemon.secret }}

@@ -38,7 +38,7 @@ annotations:
 {{- /* A list: the context, the purpose. The same for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
 {{- define "syzygy.cronJobName" -}}
 {{- $context := index . 0 -}}
-{{- $hash := list $context.Release.Name $context.Chart.Name $context.Values.syzygy.target $context.Values.syzygy.party | toJson | sha256sum | trunc 10 -}}
+{{- $hash := list $context.Release.Name $context.Chart.Name $context.Values.syzygy.target ($context.Values.syzygy.party | default $context.Values.syzygy.region) | toJson | sha256sum | trunc 10 -}}
 {{- printf "%s-%s-%s" ($context.Release.Name | trunc 24 | trimSuffix "-") (index . 1) $hash -}}
 {{- end -}}
 
@@ -101,7 +101,7 @@ spec:
 {{- if $s.expect -}}
 {{- $parties := join "," $s.expect -}}
 {{- $args = concat $args (list (print "--quorum=" (splitList "," $parties | uniq | len)) (print "--expect=" $parties)) -}}
-{{- else -}}
+{{- else if and (not (kindIs "slice" $s.regions)) (include "syzygy.text" $s.regions) -}}
 {{- $args = append $args (print "--quorum=" (int $s.regions)) -}}
 {{- end -}}
 {{- with include "syzygy.text" $s.postDeploy.hold -}}
@@ -266,6 +266,10 @@ spec:
       env:
         {{- include "syzygy.env" $context | nindent 8 }}
         {{- include "syzygy.databaseEnv" $s.database | nindent 8 }}
+        {{- with include "syzygy.regionNames" $context }}
+        - name: SYZYGY_REGIONS
+          value: {{ . | quote }}
+        {{- end }}
         {{- with .waitSeconds }}
         - name: WAIT_SECONDS
           value: {{ . | quote }}
