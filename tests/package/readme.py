@@ -1,6 +1,7 @@
-"""Runs the examples of README.md, read from the page itself, with the programs that are installed in a system."""
+"""Runs the examples of README.md and the manual, read from the pages themselves, with the programs that are installed in a system."""
 
 import re
+import shlex
 from pathlib import Path
 
 from tests.e2e.support.processes import free_port
@@ -38,7 +39,7 @@ class ReadmeTest(PackageTest):
 
         self.assertEqual(run("command -v syzygy syzygyd").split(), [f"{client}/syzygy", f"{daemon}/syzygyd"])
 
-        output = run(code_block("README.md", "syzygy init"))
+        output = run(code_block("docs/local.md", "syzygy init") + code_block("docs/local.md", "CREATE TABLE users"))
         self.assertIn("created migrations/0001_create_users.sql", output)
         self.assertIn("syzygy: 1 applied", output)
 
@@ -49,9 +50,11 @@ class ReadmeTest(PackageTest):
         self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
         self.assertEqual(output.count("up    0001 "), 1, output)
 
-        unsafe = code_block("README.md", "email text;\nALTER TABLE users DROP COLUMN fax")
+        schema, drop = (code_block("docs/recipes.md", name) for name in ("0001_shop", "-- migrations/0002_fax"))
         output = run(f"""\
-            mkdir migrations && echo 'CREATE TABLE users (id bigint PRIMARY KEY, fax text NOT NULL);' >migrations/0001_users.sql
-            printf %s '{unsafe}' >migrations/0002_contact.sql
-            syzygy split migrations/0002_contact.sql >/dev/null && cat migrations/*""")
-        self.assertIn(code_block("README.md", "stage pre_deploy") + code_block("README.md", "stage post_deploy"), output)
+            mkdir migrations
+            printf %s {shlex.quote(schema)} >migrations/0001_shop.sql
+            printf %s {shlex.quote(drop)} >migrations/0002_fax.sql
+            {code_block("docs/recipes.md", "split migrations/0002_fax")}
+            cat migrations/0003_*""")
+        self.assertIn("-- syzygy:stage post_deploy\nALTER TABLE users DROP COLUMN fax;", output)
