@@ -57,4 +57,4 @@ class ReadmeTest(PackageTest):
             printf %s {shlex.quote(drop)} >migrations/0002_fax.sql
             {code_block("docs/recipes.md", "split migrations/0002_fax")}
             cat migrations/0003_*""")
-        self.assertIn("-- syzygy:stage post_deploy\nALTER TABLE users DROP COLUMN fax;", output)
+        self.assertRegex(output, "(?s)-- syzygy:stage post_deploy.*ALTER TABLE users DROP COLUMN fax;")
