@@ -263,8 +263,8 @@ Result<notify::Receiver> read_receiver(const toml::table& table) {
         const auto found = std::ranges::find(notify::kKinds, kind);
         if (found == notify::kKinds.end() || kind == "test") {
           return bad(
-              "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected or backfill, "
-              "not \"" +
+              "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill "
+              "or incompatible, not \"" +
               printable(kind) + "\"");
         }
         receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));

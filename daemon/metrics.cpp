@@ -86,6 +86,8 @@ class Metrics final : public prometheus::Collectable {
     add("syzygy_oldest_pending_post_deploy_seconds",
         "Longest time that a post-deploy migration with a vote has been pending beyond its hold; 0 if there is none.",
         MetricType::Gauge, std::chrono::duration<double>(totals.oldest_pending_post_deploy).count());
+    add("syzygy_incompatible_targets", "Targets with a running release that is incompatible with the schema.",
+        MetricType::Gauge, static_cast<double>(totals.incompatible_targets));
     add("syzygy_rejected_regions", "Regions whose sidecar reports are being rejected, summed over all targets.",
         MetricType::Gauge, static_cast<double>(totals.rejected_regions));
     add("syzygy_silent_instances", "Instances that stopped reporting and may still be running.", MetricType::Gauge,

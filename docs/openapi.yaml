@@ -865,6 +865,9 @@ components:
         name:
           type: string
           description: "display name, such as \"0042_add_email\"; not hashed. Absent: only the ID is known"
+        summary:
+          type: string
+          description: "in a join: what the step does, such as \"drop users.fax\"; at most 200 bytes, not hashed"
     Plan:
       type: object
       description: "Canonical encoding and hash: src/base/plan.h. An opaque plan has one step."
@@ -932,6 +935,9 @@ components:
           description: "optional"
           allOf:
             - $ref: "#/components/schemas/Stage"
+        summary:
+          type: string
+          description: "in the manifest of a join: what a deferred migration does, as in Step"
     Manifest:
       type: object
       description: "The whole migration directory of a release, whatever stage or last migration was requested."
@@ -1341,6 +1347,53 @@ components:
         rejected:
           type: boolean
           description: "the daemon is refusing its sidecar reports"
+        runs:
+          type: string
+          description: "the releases of its instances, for people; `release` if it has never reported any"
+        rolledBackFrom:
+          type: string
+          description: "set while it runs a release that it had replaced with this one"
+        rolledBackAt:
+          type: string
+          format: date-time
+    PendingMigration:
+      type: object
+      properties:
+        id:
+          type: string
+        name:
+          type: string
+          description: "empty: unknown"
+        summary:
+          type: string
+          description: "such as \"drop users.fax\"; empty: no client has sent one"
+        stage:
+          $ref: "#/components/schemas/Stage"
+        running:
+          type: boolean
+    ReleaseStatus:
+      type: object
+      description: "What is left to do for the releases that are deployed or being deployed, and what can be undone."
+      properties:
+        pending:
+          type: array
+          description: "in order; at most 20"
+          items:
+            $ref: "#/components/schemas/PendingMigration"
+        pendingOmitted:
+          type: integer
+          minimum: 0
+        rollbackTo:
+          type: array
+          description: "earlier releases that can run on the current schema, newest first; at most 3"
+          items:
+            type: string
+        rollbackUntil:
+          type: string
+          description: "the ID of the pending migration that rules out the first of them; empty: none"
+        rollback:
+          type: string
+          description: "the same in a sentence; empty: the daemon knows no earlier release"
     Waiver:
       type: object
       description: "An operator's statement about the release gate."
@@ -1466,6 +1519,9 @@ components:
           description: "absent: there is no lock wait, or the blocker is unknown"
           allOf:
             - $ref: "#/components/schemas/Lock"
+        label:
+          type: string
+          description: "a short title, such as \"Rolled back\"; empty: `state` is the best one"
     NextCommand:
       type: object
       description: "A complete shell command. Placeholders for the user to replace are in capitals, or \"...\"."
@@ -1617,6 +1673,10 @@ components:
             - $ref: "#/components/schemas/Duration"
         archived:
           type: boolean
+        releaseStatus:
+          description: "absent: an older daemon"
+          allOf:
+            - $ref: "#/components/schemas/ReleaseStatus"
     OpaqueApplied:
       type: object
       description: "The last opaque plan that succeeded in a stage."

@@ -22,7 +22,8 @@ syzygy_library(syzygy_cli
   commands/can_deploy.cpp commands/history_reader.cpp commands/image_check.cpp output/gate_report.cpp run/compatibility.cpp run/manifest.cpp
   run/release_verdict.cpp run/accepted.cpp run/step_gate.cpp
   run/default_schema.cpp lint/exposed_down.cpp
-  commands/run.cpp output/region_terms.cpp run/instance_reporter.cpp run/regional.cpp run/release_reader.cpp run/start_check.cpp run/supervisor.cpp)
+  commands/run.cpp output/region_terms.cpp run/instance_reporter.cpp run/regional.cpp run/release_reader.cpp run/start_check.cpp run/supervisor.cpp
+  output/target_report.cpp output/migration_summary.cpp run/summaries.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_settings syzygy_access syzygy_client syzygy_migration_plan syzygy_migration_rewrite syzygy_migration_rules
   syzygy_applier fmt::fmt Boost::json Boost::url
   PRIVATE PkgConfig::PQ)

@@ -24,6 +24,12 @@ groups:
         annotations:
           summary: "{{ $value }} target(s) are blocked because the outcome of a run is unknown"
           runbook: "Run syzygy doctor for the targets and the commands that resolve them."
+      - alert: SyzygyIncompatibleRelease
+        expr: max(syzygy_incompatible_targets) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} target(s) run a release that is incompatible with the schema"
+          runbook: "Run syzygy status for the release and the region. Deploy a release that has the applied migrations."
       - alert: SyzygyWaitsLong
         expr: max(syzygy_oldest_wait_seconds) > 900
         labels: {severity: ticket}

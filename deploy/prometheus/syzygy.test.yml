@@ -182,6 +182,19 @@ tests:
       - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '259200x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyPostDeployOverdue, exp_alerts: []}
+  - name: SyzygyIncompatibleRelease
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_incompatible_targets{instance="a:7410"}', values: '0x4 1x5'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: SyzygyIncompatibleRelease, exp_alerts: []}
+      - eval_time: 6m
+        alertname: SyzygyIncompatibleRelease
+        exp_alerts:
+          - exp_labels: {"severity": "page"}
+            exp_annotations:
+              summary: "1 target(s) run a release that is incompatible with the schema"
+              runbook: "Run syzygy status for the release and the region. Deploy a release that has the applied migrations."
   - name: SyzygyReportsRejected
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/cause_text.h"
+#include "api/release_status.h"
 #include "base/name.h"
 #include "base/step_order.h"
 #include "round/election.h"
@@ -40,6 +41,10 @@ class AlertFinder {
       if (record_.gate.exempt.contains(party)) continue;
       const std::string occurrence = in_target(party.value + "/" + std::to_string(rejection.since.ms));
       add(Alert::Kind::kRejected, occurrence, rejection.since).parties = {party};
+    }
+    if (const auto broken = incompatible_releases(record_); !broken.empty() && !record_.archived) {
+      const Instant since = std::ranges::min(broken, {}, &IncompatibleRelease::since).since;
+      add(Alert::Kind::kIncompatible, in_target(std::to_string(since.ms)), since);
     }
     return std::move(alerts_);
   }
@@ -244,7 +249,8 @@ class AlertFinder {
 std::vector<Alert> alerts_of(const round::Record& record, Duration patience, std::span<const Alert> before) {
   std::vector<Alert> alerts = AlertFinder(record, patience).find();
   for (Alert& alert : alerts) {
-    if (!alert.is_stuck() || alert.since > record.now) continue;
+    const bool start_is_known = !alert.is_stuck() && alert.kind != Alert::Kind::kIncompatible;
+    if (start_is_known || alert.since > record.now) continue;
     const auto earlier = std::ranges::find_if(before, [&](const Alert& old) {
       return old.kind == alert.kind && old.round == alert.round && old.step == alert.step && old.since <= record.now;
     });
@@ -274,6 +280,8 @@ Cause explain(const round::Record& record, const Alert& alert) {
     out.text = "Sidecar reports from " + names_of(alert.parties) +
                " are being rejected, so the release gate cannot tell what is running there. Check the sidecars' token; "
                "their log has the reason.";
+  } else if (alert.kind == Alert::Kind::kIncompatible) {
+    out = incompatibility_cause(record).value_or(Cause{});
   }
   if (out.next.empty() && (!has_round || alert.kind == Alert::Kind::kVotesExpired)) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));

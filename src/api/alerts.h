@@ -29,6 +29,7 @@ struct Alert {
     kVotesExpired,  // a pending step has lost votes that it needs
     kOverdue,       // the first post-deploy step that has a vote is pending beyond its hold
     kRejected,      // the daemon is refusing a party's sidecar reports
+    kIncompatible,  // an instance runs a release that is incompatible with the schema
   };
   Kind kind = Kind::kWaiting;
   std::string occurrence;          // differs between occurrences of one kind, in all targets; the same on every daemon

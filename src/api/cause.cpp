@@ -6,6 +6,7 @@
 
 #include "api/cause_text.h"
 #include "api/lock_wait.h"
+#include "api/release_status.h"
 #include "base/name.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
@@ -189,7 +190,9 @@ Cause expired(const round::Record& record, const round::Round& r) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
   for (const PartyName& party : absent) {
-    if (out.next.size() < kCommandsPerKind) out.next.push_back(suggest_excuse(record, party));
+    if (out.next.size() < kCommandsPerKind && !is_reporting(record, party)) {
+      out.next.push_back(suggest_excuse(record, party));
+    }
   }
   return out;
 }
@@ -243,7 +246,7 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
   Cause out;
   switch (r.state) {
     case State::kGathering:
-      out = gathering_cause(record, r);
+      out = with_rollbacks(record, gathering_cause(record, r));
       break;
     case State::kElected:
     case State::kApplying:
@@ -316,13 +319,13 @@ Cause cause_of(const round::Record& record, bool frozen) {
   if (const round::Round* r = foremost(record)) {
     // The database was recreated, so the outcome in the previous one is irrelevant.
     const bool gone = record.past && r == &*record.past && r->state == State::kSuperseded;
-    if (!gone) return with_rejections(record, cause_of(record, *r));
+    if (!gone) return with_release_state(record, with_rejections(record, cause_of(record, *r)));
   }
   const auto last = std::ranges::max_element(record.visits, {}, [](const auto& visit) { return visit.second.at; });
   out.text =
       "Idle" +
       (last == record.visits.end() ? "" : "; the last call, from " + last->first.value + ", had nothing pending") + ".";
-  return with_rejections(record, std::move(out));
+  return with_release_state(record, with_rejections(record, std::move(out)));
 }
 
 }  // namespace syzygy::api

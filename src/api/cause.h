@@ -42,6 +42,7 @@ struct Cause {
   std::optional<Instant> gives_up_at;
   std::optional<Instant> next_attempt_at;
   std::optional<Lock> lock;
+  std::string label;  // a short title; empty: `state` is the best one
 };
 
 // The round to show first: the one that holds the target, else the gathering round with the most parties, else the last

@@ -145,4 +145,10 @@ NextCommand suggest_inspection(const round::Record& record, std::string does) {
   return suggest({"presence", "--target", record.target.value}, std::move(does));
 }
 
+NextCommand suggest_gate_change(const round::Record& record, std::vector<std::string> arguments, std::string does) {
+  arguments.insert(arguments.begin(), "presence");
+  arguments.insert(arguments.end(), {"--target", record.target.value, "--reason", kReasonPlaceholder});
+  return suggest(std::move(arguments), std::move(does));
+}
+
 }  // namespace syzygy::api

@@ -44,6 +44,16 @@ NextCommand suggest(std::vector<std::string> arguments, std::string does);
 NextCommand suggest_excuse(const round::Record& record, const PartyName& party);
 // Changes nothing, so it comes before any command that could let a step run under old code.
 NextCommand suggest_inspection(const round::Record& record, std::string does);
+// A `syzygy presence` command that changes the gate, with the target and a placeholder for the reason.
+NextCommand suggest_gate_change(const round::Record& record, std::vector<std::string> arguments, std::string does);
+
+// The cause of a target, given that of its rounds. An incompatible release, a rollback or a deferred migration can
+// matter more than they do. (release_cause.cpp, as are the next two)
+Cause with_release_state(const round::Record& record, Cause of_rounds);
+// Begins the text with the regions that have rolled back, if any have.
+Cause with_rollbacks(const round::Record& record, Cause cause);
+// nullopt if no incompatible release is running.
+std::optional<Cause> incompatibility_cause(const round::Record& record);
 
 // REQUIRES: the round is gathering. (gathering_cause.cpp)
 Cause gathering_cause(const round::Record& record, const round::Round& r);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/cause_text.h"
+#include "api/release_status.h"
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/gate.h"
@@ -71,18 +72,29 @@ class Gathering {
     const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
     if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
     out_.attention = Attention::kNeedsSomebody;
+    out_.label = "Ready";
     out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
                 ", but no process is waiting. Run the same migrate command again in any region." +
                 (out_.text.empty() ? "" : " " + out_.text);
   }
 
+  void on_hold(const round::GateView& gate) {
+    out_.label = "On hold";
+    out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends. " +
+                (std::ranges::any_of(r_.members, round::is_present)
+                     ? "No action is needed."
+                     : "No process is waiting, so the first post-deploy run after that applies it.");
+    out_.next_attempt_at = gate.opens_at;
+    offer({"gate", "--pause"}, "During an incident, pause to keep a rollback possible");
+  }
+
   void gated(const round::GateView& gate) {
     out_.step = r_.plan.steps[gate.step].id.value;
     if (gate.on_hold(record_.gate.mode)) {
-      out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends. No action is needed.";
-      out_.next_attempt_at = gate.opens_at;
+      on_hold(gate);
       return;
     }
+    if (gate.paused) out_.label = "Paused";
     out_.text = with_stop("The release gate holds " + name_of(gate.step) + ": " + round::why_not_clear(gate));
     if (!gate.needs_action() && !gate.paused) {
       out_.next_attempt_at = gate.opens_at;
@@ -95,6 +107,7 @@ class Gathering {
       (running.live > 0 ? live : silent).insert(running.party);
       if (running.live > 0 && record_.catalog->find(running.release) == nullptr) unknown.insert(running.release);
     }
+    for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
     if (!live.empty()) out_.text += " Finish the rollout in " + names_of(live) + ".";
     if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
     const StepId& backfill = gate.stale_backfill;
@@ -133,9 +146,7 @@ class Gathering {
   }
 
   void offer(std::vector<std::string> arguments, std::string does) {
-    arguments.insert(arguments.begin(), "presence");
-    arguments.insert(arguments.end(), {"--target", record_.target.value, "--reason", kReasonPlaceholder});
-    out_.next.push_back(suggest(std::move(arguments), std::move(does)));
+    out_.next.push_back(suggest_gate_change(record_, std::move(arguments), std::move(does)));
   }
 
   void lacks_quorum() {
@@ -161,12 +172,14 @@ class Gathering {
     out_.missing_unnamed = unexplained > absent.size() ? unexplained - absent.size() : 0;
     out_.text = waiting_for(unexplained) + (reasons_.empty() || unexplained == 0 ? "" : " ") + reasons_;
     if (unexplained == 0 && !explained_.empty()) out_.attention = Attention::kNeedsSomebody;  // no other party is due
+    if (has_votes_ && round::is_gated(r_.plan) && out_.attention == Attention::kWaits) out_.label = "Rolling out";
 
     std::vector<PartyName> excusable(absent.begin(), absent.end());
     excusable.insert(excusable.end(), explained_.begin(), explained_.end());
     if (!excusable.empty() && round::is_gated(r_.plan) && (has_votes_ || !record_.gate.reporters.empty())) {
       out_.next.push_back(suggest_inspection(record_, "See which release each region runs and has voted for"));
     }
+    std::erase_if(excusable, [&](const PartyName& party) { return is_reporting(record_, party); });
     for (const PartyName& party : first_few(excusable)) out_.next.push_back(suggest_excuse(record_, party));
   }
 
@@ -218,8 +231,10 @@ class Gathering {
     return names_of(parties) + (releases.size() == 1 ? " (release " + *releases.begin() + ")" : "");
   }
 
-  // A region that votes may be a release behind, which is routine.
-  [[nodiscard]] bool is_behind(const PartyName& party) const { return has_votes_ && record_.ballots.contains(party); }
+  // A region that votes or reports may be a release behind, which is routine.
+  [[nodiscard]] bool is_behind(const PartyName& party) const {
+    return has_votes_ && (record_.ballots.contains(party) || record_.gate.reporters.contains(party));
+  }
 
   void explain_departures() {
     for (const round::Round& other : record_.rounds) {

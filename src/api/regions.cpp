@@ -43,6 +43,14 @@ void add_missing_votes(const round::Record& record, const round::Round& r, Insta
   }
 }
 
+// A call names the release that a pipeline has, which the region may never run.
+std::string runs_text(const round::Record& record, const Region& region) {
+  if (!record.gate.reporters.contains(region.party)) return region.release.value;
+  std::string text;
+  for (const round::Running& running : region.running) text += (text.empty() ? "" : ", ") + running.release.value;
+  return text.empty() ? "none" : text;
+}
+
 }  // namespace
 
 std::vector<Region> regions_of(const round::Record& record, Instant now) {
@@ -70,7 +78,9 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
   for (auto& [party, region] : regions) {
     region.party = party;
     region.excused = record.excuses.contains(party);
+    region.runs = runs_text(record, region);
   }
+  for (const RegionRollback& rollback : rollbacks_of(record)) regions[rollback.party].rollback = rollback;
   // The shortest plan has the oldest pending step.
   std::ranges::sort(waiting, {}, [](const round::Round* r) { return std::pair{r->plan.steps.size(), r->generation}; });
   for (const round::Round* r : waiting) {

@@ -1,9 +1,11 @@
 // regions.h - one row per party that votes or reports instances: what it runs, and which migration it holds back. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "api/release_status.h"
 #include "round/gate.h"
 #include "round/round.h"
 
@@ -18,6 +20,8 @@ struct Region {
   std::string blocks;  // why
   bool excused = false;
   bool rejected = false;
+  std::string runs;  // the releases of its instances, for people
+  std::optional<RegionRollback> rollback;
 };
 
 // Sorted by party. Empty if no party has voted or reported.

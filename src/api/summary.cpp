@@ -26,7 +26,8 @@ std::string summary(const round::Record& record, const round::Round& r) {
 std::string summary(const round::Record& record) {
   const Cause cause = cause_of(record);
   const round::Round* r = foremost(record);
-  return r == nullptr || cause.round != r->id ? cause.text : summary(record, *r);
+  if (r == nullptr || cause.round != r->id || r->state != round::State::kGathering) return cause.text;
+  return count_and_names(cause.here, r->effective.parties) + ". " + cause.text;
 }
 
 std::string summary(const barrier::Record& record) {

@@ -27,6 +27,8 @@ Kind kind_of(const api::Alert& alert) {
       return Kind::kOverdue;
     case api::Alert::Kind::kRejected:
       return Kind::kRejected;
+    case api::Alert::Kind::kIncompatible:
+      return Kind::kIncompatible;
     case api::Alert::Kind::kNoApplier:
     case api::Alert::Kind::kConflict:
     case api::Alert::Kind::kVotesExpired:
@@ -106,6 +108,8 @@ std::string_view headline(Kind kind) {
       return "has rejected sidecar reports";
     case Kind::kBackfill:
       return "has a stalled backfill";
+    case Kind::kIncompatible:
+      return "runs an incompatible release";
     case Kind::kTest:
       break;
   }

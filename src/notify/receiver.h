@@ -26,10 +26,12 @@ enum class Kind : std::uint8_t {
   kOverdue,
   kRejected,
   kBackfill,
+  kIncompatible,
   kTest,
 };
-inline constexpr std::array<std::string_view, 11> kKinds = {
-    "waits", "lost", "failed", "indeterminate", "applied", "gate", "stuck", "overdue", "rejected", "backfill", "test"};
+inline constexpr std::array<std::string_view, 12> kKinds = {"waits",    "lost",     "failed",       "indeterminate",
+                                                            "applied",  "gate",     "stuck",        "overdue",
+                                                            "rejected", "backfill", "incompatible", "test"};
 constexpr std::string_view to_string(Kind kind) { return kKinds[static_cast<std::size_t>(kind)]; }
 
 enum class Format : std::uint8_t { kJson, kSlack };
@@ -53,7 +55,7 @@ struct Receiver {
   Url url;
   Format format = Format::kJson;
   std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost,    Kind::kFailed,   Kind::kIndeterminate, Kind::kGate,
-                             Kind::kStuck, Kind::kOverdue, Kind::kRejected, Kind::kBackfill};
+                             Kind::kStuck, Kind::kOverdue, Kind::kRejected, Kind::kBackfill,      Kind::kIncompatible};
   std::vector<std::string> targets = {"*"};
   Duration waits_longer_than = api::kDefaultPatience;
   std::string secret;  // the signing key; empty: do not sign

@@ -86,6 +86,7 @@ struct Join {
   bool accepts_prefix = false;            // likewise
   std::optional<Manifest> manifest = {};  // of `release`, and of the vote
   bool pre_deploy = false;                // the stage that was asked for, which a join without a plan cannot show
+  StepSummaries summaries = {};           // like step_names
 };
 
 struct Renew {

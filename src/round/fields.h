@@ -191,8 +191,12 @@ void fields(Io& io, StartedBackfill& v) {
   io(v.since, v.holds);
 }
 template <class Io>
+void fields(Io& io, Rollout& v) {
+  io(v.releases, v.went_back_at);
+}
+template <class Io>
 void fields(Io& io, Annex& v) {
-  io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers);
+  io(v.asking, v.begun_step, v.outage_ended, v.backfills, v.rejected_from, v.callers, v.rollouts, v.summaries);
 }
 template <class Io>
 void fields(Io& io, Record& v) {

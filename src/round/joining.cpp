@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "round/display_state.h"
 #include "round/election.h"
 #include "round/format.h"
 #include "round/gate.h"
@@ -549,6 +550,7 @@ Reply on_join(Draft& draft, const Join& join) {
   note_caller(draft, join);
   const bool entered = reply.verdict == Verdict::kWait;
   StepSet steps = learn_set(draft, join);
+  learn_summaries(record, join.summaries);
   if (join.vote_for.count() > 0 && (join.plan || !PLANTED(empty_vote_ignored))) {
     record_vote(draft, join, make_member(draft, join, 0), std::move(steps), reply);
   }

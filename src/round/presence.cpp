@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "round/compatibility.h"
+#include "round/display_state.h"
 #include "round/format.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
@@ -182,6 +183,7 @@ void remove_instances(Draft& draft, std::span<const std::string> instances) {
   }
   for (const auto& [party, release] : ended) {
     if (runs(gate, party, release)) continue;
+    note_release_stopped(record, party, release, draft.now);
     Event& event = draft.note(EventKind::kReleaseGone);
     event.party = party;
     event.text = release.value;
@@ -234,6 +236,7 @@ Reply on_attend(Draft& draft, const Attend& attend) {
       Event& event = draft.note(EventKind::kReleaseCame);
       event.party = attend.party;
       event.text = attend.release.value;
+      note_release_started(record, attend.party, attend.release, draft.now);
     }
     record.archived = false;
     gate.reporters.insert(attend.party);

@@ -387,6 +387,17 @@ struct StartedBackfill {
 };
 inline constexpr std::size_t kBackfillsMax = 256;  // of one record; the oldest is forgotten
 
+// The releases that a party has run, from which a rollback is recognised (display_state.h).
+struct Rollout {
+  std::vector<ReleaseName> releases;  // in the order in which they first started there
+  Instant went_back_at;               // when it returned from the last of them to an earlier one; 0: it has not
+
+  friend bool operator==(const Rollout&, const Rollout&) = default;
+};
+
+// What pending migrations do, in the clients' words: "drop users.fax".
+using StepSummaries = std::map<StepKey, std::string>;
+
 // State for which no record format has a field. Released daemons keep it without reading or updating it (annex.h), so
 // every rule must tolerate that it is missing or outdated.
 struct Annex {
@@ -396,6 +407,8 @@ struct Annex {
   std::map<std::string, StartedBackfill> backfills;  // by tag_of()
   std::map<PartyName, std::string> rejected_from;    // the caller's address, for each of ReleaseGate::rejected
   std::map<PartyName, std::uint32_t> callers;        // parties that have joined, with their last quorum above 1
+  std::map<PartyName, Rollout> rollouts;             // for each of ReleaseGate::reporters; for display
+  StepSummaries summaries;                           // for display
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };

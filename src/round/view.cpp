@@ -193,6 +193,8 @@ std::size_t weight(const Record& record) {
     for (const std::string& instance : opened->instances) bytes += instance.size() + 2;
   }
   bytes += (record.annex.callers.size() + 2 * record.annex.rejected_from.size()) * kPartyBytes;
+  for (const auto& [party, rollout] : record.annex.rollouts) bytes += (1 + rollout.releases.size()) * kPartyBytes;
+  bytes += record.annex.summaries.size() * (kStepBytes + kPartyBytes);
   for (const auto& [tag, backfill] : record.annex.backfills) bytes += (1 + backfill.holds.size()) * kStepBytes;
   if (record.gate.unreported) add_waiver(*record.gate.unreported);
   if (record.gate.paused) add_waiver(*record.gate.paused);

@@ -425,7 +425,7 @@ TEST(Cause, RejectedReportsNeedActionButNoOverride) {
   EXPECT_THAT(commands_of(p.cause()), Not(Contains(HasSubstr("--open"))));
 }
 
-TEST(Cause, AHealthyHoldNeedsNoAction) {
+TEST(Cause, AHealthyHoldOffersOnlyAPause) {
   Played p;
   p.instance("eu-west", "v41").instance("us-east", "v41");
   p.vote("eu-west", "v42", {"0042"}, 2h).vote("us-east", "v42", {"0042"}, 2h).later(1min);
@@ -436,8 +436,9 @@ TEST(Cause, AHealthyHoldNeedsNoAction) {
     const Cause cause = p.cause();
     EXPECT_EQ(cause.attention, Attention::kWaits);
     EXPECT_EQ(cause.next_attempt_at, ends);
-    EXPECT_THAT(cause.text, HasSubstr("No action is needed"));
-    EXPECT_TRUE(cause.next.empty());
+    const bool waits = std::ranges::any_of(p.record.rounds.back().members, round::is_present);
+    EXPECT_THAT(cause.text, HasSubstr(waits ? "No action is needed" : "No process is waiting"));
+    EXPECT_THAT(commands_of(cause), ElementsAre("syzygy presence gate --pause --target orders --reason \"...\""));
     p.later(40min);
   }
 }

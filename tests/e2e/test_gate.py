@@ -319,7 +319,7 @@ class Operators(GateTest):
         self.assertNotIn("--open", advice + held.err + app.run("status").out)
         self.exits(0, syzygy(*shlex.split(advice.splitlines()[0], comments=True)[1:]))
         self.assertTrue(self.gate()["shut"])
-        self.assertRegex(app.run("status").out, r"\n  eu +v2 +v2 +v1: 1 running +0002: ")
+        self.assertRegex(app.run("status").out, r"\n  eu +v1 +v2 +v1: 1 running +0002: ")
 
     def test_a_revert_waits_for_the_release_that_contains_the_step(self):
         app = self.app

@@ -258,6 +258,7 @@ class Walk {
     }
     r.visits.clear();
     r.annex.callers.clear();
+    r.annex.rollouts.clear();
     r.history = {};
     r.gate.gone.clear();
     for (auto& [instance, presence] : r.gate.presences.change()) {

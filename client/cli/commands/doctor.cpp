@@ -32,12 +32,20 @@ std::string indented(std::string lines) {
 // Whether the target only waits for a hold to end, or for the remaining regions to vote.
 bool waits_routinely(const v1::Target& target) {
   const v1::Round* round = find_round(target, RoundId{target.cause().round_id()});
-  if (round == nullptr || round->state() != v1::ROUND_STATE_GATHERING) return false;
-  if (target.cause().attention() != v1::ATTENTION_WAITS || !round->diverged().empty()) return false;
+  if (target.cause().attention() != v1::ATTENTION_WAITS || target.has_resync()) return false;
+  if (round == nullptr) return !target.has_paused();  // no region has voted yet
+  if (round->state() != v1::ROUND_STATE_GATHERING || !round->diverged().empty()) return false;
   if (round->gate().shut()) return round->gate().on_hold();
   return std::ranges::all_of(round->members(), [](const v1::Member& member) {
     return member.standing() != v1::Member::STANDING_COUNTED || member.has_vote_until();
   });
+}
+
+// Whether the cause only repeats what check_instances() reports.
+bool is_about_instances(const v1::Target& target) {
+  const v1::Cause& cause = target.cause();
+  return cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY && cause.round_id().empty() && !target.frozen() &&
+         std::ranges::any_of(target.running(), &v1::Running::has_incompatible);
 }
 
 class Doctor {
@@ -156,8 +164,9 @@ class Doctor {
   void check_listed(const v1::TargetSummary& summary, bool inspect) {
     if (inspect || summary.cause().attention() == v1::ATTENTION_WAITS) {
       if (const auto answer = read_target(summary.name())) {
-        if (!waits_routinely(answer->target())) check_cause(summary.name(), answer->target().cause());
-        return check_instances(answer->target());
+        const v1::Target& target = answer->target();
+        if (!waits_routinely(target) && !is_about_instances(target)) check_cause(summary.name(), target.cause());
+        return check_instances(target);
       }
     }
     check_cause(summary.name(), summary.cause());
@@ -312,7 +321,8 @@ class Doctor {
           "frozen: its record is damaged, violates an invariant or was written by a newer syzygyd",
           "journalctl -u syzygyd   # names the replay file; please report it");
     if (target_->has_cause()) {
-      if (!target_->frozen() && (waits_routinely(*target_) || !check_cause(s_.target, target_->cause()))) {
+      if (!target_->frozen() && !is_about_instances(*target_) &&
+          (waits_routinely(*target_) || !check_cause(s_.target, target_->cause()))) {
         v1::Cause plain = target_->cause();
         plain.clear_next();
         good("target " + s_.target, cause_text(plain, command_completer(s_)));

@@ -25,6 +25,7 @@
 #include "client/cli/run/regional.h"
 #include "client/cli/run/release_verdict.h"
 #include "client/cli/run/step_gate.h"
+#include "client/cli/run/summaries.h"
 #include "client/cli/run/usage_veto.h"
 
 namespace syzygy::cli {
@@ -109,6 +110,7 @@ class NativeRunner : public Runner {
     if (const Settings& s = context_.settings; s.revert_to.empty() && (s.vote || !s.release.empty())) {
       pending.manifest = manifest_of(migrations_.directory(), stage_hints(current->plan));
     }
+    add_summaries(dialect_of(context_.settings), migrations_.directory(), current->plan, pending);
     return pending;
   }
 

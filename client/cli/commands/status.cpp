@@ -1,6 +1,7 @@
-// syzygy status: shows which parties have joined or are missing, the applier and its progress, backfills, and holds.
+// syzygy status: shows what each region runs, what is pending and why, backfills, and holds.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <map>
@@ -11,7 +12,9 @@
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
+#include "client/cli/output/region_terms.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/output/target_report.h"
 
 namespace syzygy::cli {
 namespace {
@@ -51,7 +54,15 @@ Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context
   }
 }
 
-int one(const Context& context, Client& client) {
+v1::TargetActivity to_show(v1::TargetActivity activity, Detail detail) {
+  if (detail == Detail::kVerbose) return activity;
+  auto& backfills = *activity.mutable_backfills();
+  const auto complete = [](const v1::Backfill& backfill) { return backfill.state() == v1::Backfill::STATE_DONE; };
+  backfills.erase(std::remove_if(backfills.begin(), backfills.end(), complete), backfills.end());
+  return activity;
+}
+
+int one(const Context& context, Client& client, Detail detail) {
   v1::GetTargetRequest request;
   request.set_target(context.settings.target);
   const auto answer =
@@ -65,8 +76,11 @@ int one(const Context& context, Client& client) {
   target.set_name(context.settings.target);
   const v1::TargetActivity reported = listed->empty() ? v1::TargetActivity() : listed->front();
   if (context.settings.output != "json") {
+    if (target.cause().state() == v1::ROUND_STATE_GATHERING) {  // other causes may quote SQL
+      target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
+    }
     const auto complete = command_completer(context.settings);
-    fmt::print("{}{}", target_report(target, complete), activity_report(reported, complete));
+    fmt::print("{}{}", target_report(target, complete, detail), activity_report(to_show(reported, detail), complete));
     return kExitOk;
   }
   boost::json::value out = boost::json::parse(to_json(target));
@@ -96,7 +110,7 @@ std::string barrier_state(v1::BarrierState state) {
   return v1::BarrierState_Name(state).substr(std::string_view("BARRIER_STATE_").size());
 }
 
-int all(const Context& context, Client& client) {
+int all(const Context& context, Client& client, Detail detail) {
   const auto targets = known_targets(context, client, false);
   if (!targets) return fail(context, targets.error());
   v1::ListTargetsResponse everything;
@@ -118,7 +132,7 @@ int all(const Context& context, Client& client) {
     fmt::print("{}\n", boost::json::serialize(out));
     return kExitOk;
   }
-  for (const v1::TargetActivity& target : *reported) fmt::print("{}", activity_lines(target));
+  for (const v1::TargetActivity& target : *reported) fmt::print("{}", activity_lines(to_show(target, detail)));
   for (const auto& barrier : waiting->barriers()) {
     fmt::print("barrier {:<16} {:<14} {}\n", syzygy::shown(barrier.namespace_()), barrier_state(barrier.state()),
                syzygy::shown(barrier.text()));
@@ -129,7 +143,7 @@ int all(const Context& context, Client& client) {
   return kExitOk;
 }
 
-int watch_one(const Context& context, Client& client) {
+int watch_one(const Context& context, Client& client, Detail detail) {
   v1::WatchTargetRequest request;
   request.set_target(context.settings.target);
   bool first = true;
@@ -139,7 +153,7 @@ int watch_one(const Context& context, Client& client) {
         if (context.settings.output == "json") {
           fmt::print("{}\n", to_json(change));
         } else if (first || change.gap()) {
-          fmt::print("{}", target_report(change.target(), command_completer(context.settings)));
+          fmt::print("{}", target_report(change.target(), command_completer(context.settings), detail));
         } else {
           for (const auto& event : change.events()) {
             const std::string line = event_line(event, change.target());
@@ -201,8 +215,9 @@ int run_command(const Context& context, const StatusArgs& args) {
   int code = 0;
   const auto client = open_client(context, code);
   if (client == nullptr) return code;
-  if (args.watch) return context.settings.target.empty() ? watch_all(context, *client) : watch_one(context, *client);
-  return context.settings.target.empty() ? all(context, *client) : one(context, *client);
+  const Detail detail = args.verbose ? Detail::kVerbose : Detail::kBrief;
+  if (context.settings.target.empty()) return args.watch ? watch_all(context, *client) : all(context, *client, detail);
+  return args.watch ? watch_one(context, *client, detail) : one(context, *client, detail);
 }
 
 }  // namespace syzygy::cli

@@ -6,6 +6,7 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
+#include "client/cli/output/target_report.h"
 #include "client/cli/run/convert.h"
 #include "client/cli/run/migrations.h"
 

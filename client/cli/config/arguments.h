@@ -97,6 +97,7 @@ struct RunArgs {
 
 struct StatusArgs {
   bool watch = false;
+  bool verbose = false;
 };
 
 struct TargetArgs {

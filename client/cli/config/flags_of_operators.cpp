@@ -19,11 +19,12 @@ std::optional<std::int64_t> read_since(const std::string& text, std::int64_t now
 void declare_status(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<StatusArgs>("status");
   auto [sub, flags] =
-      add_command(commands, app, "status", "Show which clusters have joined, and the progress of migrations");
+      add_command(commands, app, "status", "Show what each region runs, what is pending, and what it waits for");
   add_target(*flags, s);
   add_daemon(*flags, s);
   add_output(*flags, s);
   flags->yes("--watch", args.watch, "Keep running, and print each change");
+  flags->yes("--verbose", args.verbose, "Also show recent rounds, their processes, and completed backfills");
 }
 
 void declare_target(CLI::App& app, Commands& commands, Settings& s) {

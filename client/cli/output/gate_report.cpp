@@ -28,6 +28,12 @@ std::vector<v1::Region> regions_in(const v1::Target& target) {
   return regions;
 }
 
+std::string release_cell(const v1::Region& region) {
+  if (!region.rolled_back_from().empty())
+    return region.runs() + " (rolled back from " + region.rolled_back_from() + ")";
+  return region.runs().empty() ? region.release() : region.runs();
+}
+
 std::string vote_cell(const v1::Region& region, const google::protobuf::Timestamp& now) {
   if (region.excused()) return "excused";
   if (!region.has_voted_at()) return "";
@@ -68,8 +74,8 @@ std::vector<std::string> region_table(const v1::Target& target) {
   std::vector<RegionRow> rows;
   for (const v1::Region& region : regions_in(target)) {
     const std::string blocks = region.blocks_step().empty() ? "" : region.blocks_step() + ": " + region.blocks();
-    rows.push_back(
-        RegionRow{region.party(), region.release(), vote_cell(region, target.now()), instances_cell(region), blocks});
+    rows.push_back(RegionRow{region.party(), release_cell(region), vote_cell(region, target.now()),
+                             instances_cell(region), blocks});
   }
   if (rows.empty()) return {};
   rows.insert(rows.begin(), RegionRow{"REGION", "RELEASE", "VOTE", "INSTANCES", "BLOCKS"});

@@ -7,7 +7,6 @@
 #include <ctime>
 
 #include "base/name.h"
-#include "client/cli/output/gate_report.h"
 
 namespace syzygy::cli {
 namespace {
@@ -66,8 +65,6 @@ std::string gathering_line(const v1::Target& target, const v1::Round& round) {
   if (round.gate().on_hold()) line += "; the hold ends at " + time_text(round.gate().opens_at());
   return line;
 }
-
-std::string hash_text(const std::string& hash) { return hash.substr(0, 12); }
 
 }  // namespace
 
@@ -255,75 +252,6 @@ std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete)
   }
   for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(next);
   return text;
-}
-
-std::string target_line(const v1::TargetSummary& target) {
-  const std::string state = target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state());
-  return fmt::format("{:<24} {:<14} {}", safe(target.name()), target.archived() ? "ARCHIVED" : state,
-                     safe(target.text()));
-}
-
-std::string target_report(const v1::Target& target, const CommandCompleter& complete) {
-  std::string out = safe(target.name());
-  if (target.has_pin()) {
-    const auto& pin = target.pin();
-    out += "  pinned to " +
-           (pin.roster_size() > 0 ? joined({pin.roster().begin(), pin.roster().end()}) : std::to_string(pin.parties()));
-    if (!target.pin_reason().empty()) out += " (" + safe(target.pin_reason()) + ")";
-  }
-  out += fmt::format("  revision {}  token {}\n", target.revision(), target.token());
-  if (!target.cause().text().empty()) {
-    std::string cause = "  " + cause_text(target.cause(), complete) + "\n";
-    for (std::size_t at = cause.find('\n'); at + 1 < cause.size(); at = cause.find('\n', at + 1))
-      cause.insert(at + 1, "  ");
-    out += cause;
-  }
-  if (target.frozen())
-    out +=
-        "  FROZEN: the target's record is damaged, violates an invariant or was written by a newer syzygyd; see the "
-        "daemon's log\n";
-  if (target.has_resync()) {
-    out += "  RESYNCHRONISING until " + time_text(target.resync().until()) + ": " + safe(target.resync().why()) +
-           "\n    The store was restored or reset. Elections are paused, because an earlier applier may still be "
-           "running.\n    Waiting parties resume automatically. An unfenced run becomes INDETERMINATE: inspect the "
-           "database, then run syzygy resolve.\n";
-  }
-  for (const auto& excuse : target.excuses()) {
-    out += "  excused: " + safe(excuse.party()) + " until " + time_text(excuse.until()) + " (" + safe(excuse.reason()) +
-           ")\n";
-  }
-  if (target.rounds().empty()) out += "  idle: no active or recent round\n";
-  for (const auto& round : target.rounds()) {
-    out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", safe(round.id()), round.generation(),
-                       state_text(round.state()), hash_text(round.plan_hash()), round.plan().steps_size(),
-                       round.plan().steps_size() == 1 ? "" : "s");
-    out += "    " + round_line(target, round) + "\n";
-    for (const auto& member : round.members()) {
-      std::string standing = v1::Member::Standing_Name(member.standing());
-      standing = standing.substr(std::string_view("STANDING_").size());
-      std::ranges::transform(standing, standing.begin(),
-                             [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-      if (member.absent()) {
-        out += fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", safe(member.party()), safe(member.host()),
-                           time_text(member.joined_at()), time_text(member.vote_until()),
-                           member.release().empty() ? "" : "  rolled out " + safe(member.release()),
-                           member.reason().empty() ? "" : "  (" + safe(member.reason()) + ")");
-        continue;
-      }
-      out += fmt::format("    {:<16} {:<9} {}{}\n", safe(member.party()), standing, safe(member.host()),
-                         member.may_apply() ? "" : "  (voter only)");
-    }
-  }
-  if (target.has_last_round() && target.rounds().empty()) {
-    out += "  last: " + time_text(target.last_round().ended_at()) + "  " + outcome_line(target.last_round()) + "\n";
-  }
-  for (const std::string& row : region_table(target)) out += "  " + row + "\n";
-  for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
-  for (const auto& visit : target.visits()) {
-    out += "  nothing pending: " + safe(visit.party()) + " at " + time_text(visit.at()) +
-           (visit.last_step().empty() ? "" : ", has migrations up to " + safe(visit.last_step())) + "\n";
-  }
-  return out;
 }
 
 }  // namespace syzygy::cli

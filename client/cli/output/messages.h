@@ -27,12 +27,6 @@ std::string resync_line(const v1::Resync& resync);
 using CommandCompleter = std::function<std::string(const v1::NextCommand& next)>;
 std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete);
 
-// The output of `syzygy status` for one target.
-std::string target_report(const v1::Target& target, const CommandCompleter& complete);
-
-// A target's line in `syzygy status` and `syzygy target list`.
-std::string target_line(const v1::TargetSummary& target);
-
 // "applied by eu-west: 3 steps". outcome_text() keeps the line breaks of the applier's message.
 std::string outcome_line(const v1::Round& round);
 std::string outcome_text(const v1::Round& round);

@@ -183,6 +183,18 @@ Result<round::Manifest> manifest_of(const v1::Manifest& message) {
   return round::Manifest{*std::move(steps), StepId(message.floor())};
 }
 
+// An invalid summary must not prevent a migration from running.
+round::StepSummaries summaries_of(const v1::JoinRequest& request) {
+  round::StepSummaries summaries;
+  const auto add = [&](const std::string& id, const std::string& checksum, const std::string& summary) {
+    if (summary.empty() || !check_name("summary", summary)) return;
+    summaries[{StepId(id), checksum.substr(0, round::kChecksumDigits)}] = summary;
+  };
+  for (const v1::Step& step : request.plan().steps()) add(step.id(), step.content(), step.summary());
+  for (const v1::ListedStep& step : request.manifest().steps()) add(step.id(), step.checksum(), step.summary());
+  return summaries;
+}
+
 Result<round::Snapshot> snapshot_of(const v1::Snapshot& message) {
   round::Snapshot snapshot;
   snapshot.token = Token(message.token());
@@ -358,6 +370,7 @@ Result<TargetCommand> to_command(const v1::JoinRequest& request) {
     SYZYGY_READ(manifest, manifest_of(request.manifest()));
     join.manifest = std::move(manifest);
   }
+  join.summaries = summaries_of(request);
   return TargetCommand{request.target(), std::move(join)};
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/cause.h"
 #include "api/cause_text.h"
+#include "api/release_status.h"
 #include "api/service.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
@@ -176,6 +177,7 @@ void write(const api::Cause& cause, v1::Cause* message) {
   for (const PartyName& party : cause.missing) message->add_missing(party.value);
   message->set_missing_unnamed(static_cast<std::uint32_t>(cause.missing_unnamed));
   message->set_step(cause.step);
+  message->set_label(cause.label);
   if (cause.since) *message->mutable_since() = to_proto(*cause.since);
   if (cause.gives_up_at) *message->mutable_gives_up_at() = to_proto(*cause.gives_up_at);
   if (cause.next_attempt_at) *message->mutable_next_attempt_at() = to_proto(*cause.next_attempt_at);
@@ -275,6 +277,21 @@ void write(const round::Record& record, const round::Round& r, Instant now, v1::
     message->set_voted_steps(static_cast<std::uint32_t>(round::voted_steps(record, r)));
   }
   write_gate(record, r, now, message);
+}
+
+void write(const api::ReleaseStatus& status, v1::ReleaseStatus* message) {
+  for (const api::PendingMigration& pending : status.pending) {
+    v1::PendingMigration* added = message->add_pending();
+    added->set_id(pending.step.id.value);
+    added->set_name(pending.name);
+    added->set_summary(pending.summary);
+    added->set_stage(value_of(pending.step.stage));
+    added->set_running(pending.running);
+  }
+  message->set_pending_omitted(static_cast<std::uint32_t>(status.pending_omitted));
+  for (const ReleaseName& release : status.rollback_to) message->add_rollback_to(release.value);
+  message->set_rollback_until(status.rollback_until.value);
+  message->set_rollback(status.rollback);
 }
 
 Result<void> accepted(const engine::TargetAnswer& answer) {
@@ -394,6 +411,7 @@ v1::Target to_proto(const engine::TargetState& state) {
   write(api::cause_of(record, state.frozen), message.mutable_cause());
   if (record.past && record.past->outcome) write(record, *record.past, state.at, message.mutable_last_round());
   write_gate(record, state.at, &message);
+  write(api::release_status(record), message.mutable_release_status());
   message.set_archived(record.archived);
   for (const StepId& step : record.history.steps) message.add_standing(step.value);
   message.set_standing_all(record.history.all);

@@ -35,6 +35,7 @@ class DashboardCase(unittest.TestCase):
         if not folder:
             return
         page = re.sub(r"\d+", "", self.browser.text("main, dialog[open], .banner, #sign-in"))  # clocks keep running
+        page += str(self.browser.run("return innerWidth;"))
         if page not in self._pages:
             self._pages.add(page)
             self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.{len(self._pages)}.png"))

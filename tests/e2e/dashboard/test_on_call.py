@@ -199,9 +199,9 @@ class OnCall(DashboardCase):
         show.run("document.querySelector('#targets [data-target=gated]').scrollIntoView();")  # rows out of view are not rendered
         show.wait_text('#targets [data-target="gated"] .pill', "Held")
         self.assertEqual(show.all("li[data-holds]"), ["v41: 1 instance running"])
-        self.assertEqual(show.all(".cause .command code")[0], "syzygy presence --target gated")
+        self.assertNotIn("syzygy presence --target", show.text(".cause"), "it prints the table that is on the page")
         self.assertNotIn("--open", show.text("#detail"))
-        self.assertEqual(show.run("return [...document.querySelectorAll('[data-act]')].map((n) => n.dataset.act);"), ["sever"])
+        self.assertEqual(show.run("return [...document.querySelectorAll('[data-act]')].map((n) => n.dataset.act);"), ["pause", "sever"])
 
         self.api.set_gate("gated", reason="the old instance is a test", open=True)
         show.wait_text(".cause .sentence", "Ready to apply")
@@ -223,7 +223,7 @@ class OnCall(DashboardCase):
         self.show("rows")
         show.wait_text('[data-region="eu"] [data-column="vote"]', "v43")
         self.assertEqual(show.all("[data-region] th"), ["ap", "eu", "us"])
-        self.assertEqual(show.all('[data-column="release"]'), ["–", "v43", "v42"])
+        self.assertEqual(show.all('[data-column="release"]'), ["v41", "v43", "v42"])
         self.assertEqual(show.text('[data-region="ap"] [data-column="vote"]'), "none")
         self.assertEqual(show.text('[data-region="us"] [data-column="instances"]'), "v42: 1 instance running")
         self.assertEqual([text.split()[0] for text in show.all('[data-column="blocks"]')], ["0002", "–", "–"])

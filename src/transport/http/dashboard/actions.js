@@ -11,13 +11,18 @@ const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', c
 
 const excuseButton = (target, name) => act('excuse', 'Excuse party…', {party: name, target: target.name});
 
+// The daemon suggests no excuse for a region that is reporting.
+const offersExcuse = ({missing = [], next = []}) => missing.length === 1 && next.some((one) => beginsWith(one, 'target', 'excuse'));
+
 // Beside the sentence that says why it stands still.
 function actionsFor(target, cause, round) {
   const {key} = state(round.state);
   const of = {target: target.name, round: round.id};
   const missing = cause.missing || [];
+  const mayPause = ((target.releaseStatus || {}).pending || []).some((one) => one.stage !== 'STAGE_PRE_DEPLOY') || (key === 'GATHERING' && round.gate);
   const buttons = [
-    key === 'GATHERING' && missing.length === 1 ? act('excuse', `Continue without ${missing[0]}…`, {...of, party: missing[0]}) : null,
+    target.paused ? act('resume', 'Resume…', of) : mayPause ? act('pause', 'Pause…', of) : null,
+    key === 'GATHERING' && offersExcuse(cause) ? act('excuse', `Continue without ${missing[0]}…`, {...of, party: missing[0]}) : null,
     key === 'GATHERING' ? act('sever', 'Abort round…', of) : null,
     ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Stop migration…', of) : null,
     // With a database, resolving claims its fence first, which only the command can.
@@ -51,6 +56,20 @@ const ACTS = {
     fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I have verified that they are not running')],
     button: 'Confirm',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmGone: d.party}),
+  },
+  pause: {
+    title: (d) => `Pause the post-deploy migrations of ${d.target}`,
+    what: () => 'No post-deploy migration starts until you resume them, so a rollback stays possible. Votes and deployments are not affected.',
+    fields: () => [],
+    button: 'Pause',
+    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), pause: true}),
+  },
+  resume: {
+    title: (d) => `Resume the post-deploy migrations of ${d.target}`,
+    what: () => 'A migration that waits for nothing else can start immediately, and may rule out a rollback.',
+    fields: () => [],
+    button: 'Resume',
+    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), resume: true}),
   },
   endOverride: {
     title: (d) => `End the override of the release gate for ${d.target}`,

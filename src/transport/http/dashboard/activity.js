@@ -30,17 +30,15 @@ function holdDetails(hold) {
     hold.evidenceOmitted ? h('li', {class: 'quiet'}, `and ${hold.evidenceOmitted} more`) : null);
 }
 
-function activitySections(name) {
-  return activityOf(name).map(({cause, label, status, hold, backfill}) => {
-    const from = [status.party, status.host].filter(Boolean).join(' · ');
-    const key = hold ? `hold-${status.party || ''}` : `backfill-${backfill.id}`;
-    return h('section', {class: 'cause activity', 'data-tone': label.tone, 'data-key': key, 'data-hold': hold && hold.id, 'data-backfill': backfill && backfill.id},
-      h('div', {class: 'title'}, h('h2', null, hold ? 'Usage check' : `Backfill${backfill.table ? ` of ${backfill.table}` : ''}`), pill(label.text, label.tone)),
-      h('p', {class: 'sentence'}, cause.text),
-      hold ? holdDetails(hold) : h('progress', {max: 100, value: backfill.percent || 0, 'aria-label': `Progress of backfill ${stepName(backfill)}`}),
-      h('ul', {class: 'clocks'},
-        h('li', null, 'Since ', clock(cause.since)),
-        h('li', null, `Last report ${ago(status.reportedAt)}`, from ? h('span', {class: 'quiet'}, `, from ${from}`) : null)),
-      nextCommands(cause));
-  });
+function activitySection({cause, label, status, hold, backfill}) {
+  const from = [status.party, status.host].filter(Boolean).join(' · ');
+  const key = hold ? `hold-${status.party || ''}` : `backfill-${backfill.id}`;
+  return h('section', {class: 'cause activity', 'data-tone': label.tone, 'data-key': key, 'data-hold': hold && hold.id, 'data-backfill': backfill && backfill.id},
+    h('div', {class: 'title'}, h('h2', null, hold ? 'Usage check' : `Backfill${backfill.table ? ` of ${backfill.table}` : ''}`), pill(label.text, label.tone)),
+    h('p', {class: 'sentence'}, cause.text),
+    hold ? holdDetails(hold) : h('progress', {max: 100, value: backfill.percent || 0, 'aria-label': `Progress of backfill ${stepName(backfill)}`}),
+    h('ul', {class: 'clocks'},
+      h('li', null, 'Since ', clock(cause.since)),
+      h('li', null, `Last report ${ago(status.reportedAt)}`, from ? h('span', {class: 'quiet'}, `, from ${from}`) : null)),
+    nextCommands(cause));
 }

@@ -41,21 +41,26 @@ function nextCommands({next = []}) {
   ];
 }
 
+const beginsWith = (next, ...words) => words.every((word, i) => (next.arguments || [])[i] === word);
+
+// The page has the table of regions, and a button that pauses.
+const isOnPage = (next) => beginsWith(next, 'presence', '--target') || (mayAct() && beginsWith(next, 'presence', 'gate', '--pause'));
+
 function causeSection(target) {
   const cause = causeOf(target);
   const summary = known.summaries.get(target.name);
   const text = cause.text || (summary && summary.text);
   if (!text) return null;
   const attention = attentionOf({...summary, cause});
-  const round = leading(target);
+  const round = cause.label && !cause.roundId ? null : leading(target);
   const s = state(round && round.state);
-  const tone = attention === 'QUIET' ? s.tone : CAUSE_TONES[attention];
+  const tone = attention === 'QUIET' && !cause.label ? s.tone : CAUSE_TONES[attention];
   const counts = cause.counts || [];
   const times = clocks(cause, round);
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
     h('p', {class: 'sentence'}, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
-    nextCommands(cause),
-    round && actionsFor(target, cause, round));
+    nextCommands({next: (cause.next || []).filter((next) => !isOnPage(next))}),
+    actionsFor(target, cause, round || {}));
 }

@@ -61,15 +61,17 @@ function facts(target) {
 function targetNodes(target) {
   const current = leading(target);
   const {label} = known.targets.get(target.name) || {};
-  const s = badge({...current, archived: target.archived, label: target.frozen ? {text: 'Frozen', tone: 'bad'} : label});
+  const s = badge({...current, cause: target.cause, archived: target.archived, label: target.frozen ? {text: 'Frozen', tone: 'bad'} : label});
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
-  const causes = [causeSection(target), ...activitySections(target.name)];
-  if (label) causes.push(causes.shift());  // the rounds are less urgent
-  nodes.push(...causes, plansSection(target), regionsSection(target));
+  const activity = activityOf(target.name);
+  const urgent = label ? activity.splice(0, 1) : [];  // more so than the release
+  const ended = ({cause}) => attentionOf({cause}) === 'QUIET';
+  nodes.push(...urgent.map(activitySection), causeSection(target), releaseSection(target), plansSection(target), regionsSection(target),
+    ...activity.filter((entry) => !ended(entry)).map(activitySection));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
   else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, 'No rounds yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
-  nodes.push(visitsSection(target), historyCard(target), facts(target));
+  nodes.push(...activity.filter(ended).map(activitySection), visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];
 }
 
@@ -97,7 +99,7 @@ function drawDetail() {
     return '';
   }
   if (!known.target) {
-    fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)), ...activitySections(known.chosen),
+    fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)), ...activityOf(known.chosen).map(activitySection),
       h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'This target has no rounds yet.' : 'Loading…'))]);
     return known.chosen;
   }

@@ -1,6 +1,30 @@
-// ---- releases: a row per region with what it runs and blocks, and the operators' settings of the release gate ----
+// ---- releases: what is pending and can be rolled back, a row per region, and the operators' settings of the release gate ----
 
 const GATE_MODES = {WARN: 'The release gate only warns', OFF: 'The release gate is off'};
+
+const PENDING_SHOWN = 5;  // so that the rollback stays on the first screen
+
+// "v42 in eu, us", for each release that regions run.
+function deployments(regions) {
+  const places = new Map();
+  for (const region of regions) if (region.runs) places.set(region.runs, [...(places.get(region.runs) || []), region.party]);
+  return [...places].map(([runs, names]) => h('li', null, h('b', null, runs), ` in ${names.join(', ')}`));
+}
+
+// proto: ReleaseStatus
+function releaseSection(target) {
+  const {pending = [], pendingOmitted = 0, rollback} = target.releaseStatus || {};
+  const deployed = deployments(target.regions || []);
+  if (!pending.length && !rollback && !deployed.length) return null;
+  const more = Math.max(0, pending.length - PENDING_SHOWN) + pendingOmitted;
+  const item = (one) => h('li', {'data-pending': one.id}, h('span', {class: 'mono'}, one.summary ? one.id : stepName(one)), ' ', one.summary,
+    one.running ? [' ', pill('Running', 'work')] : null);
+  return h('dl', {class: 'card release', 'data-key': 'release'},
+    deployed.length ? [h('dt', null, 'Deployed'), h('dd', null, h('ul', null, deployed))] : null,
+    h('dt', null, 'Pending'),
+    h('dd', null, pending.length ? h('ul', null, pending.slice(0, PENDING_SHOWN).map(item), more ? h('li', {class: 'quiet'}, `and ${more} more`) : null) : 'Nothing'),
+    rollback ? [h('dt', null, 'Rollback'), h('dd', {'data-rollback': true}, rollback)] : null);
+}
 
 function runningText(running) {
   return [running.live ? plural(running.live, 'instance running', 'instances running') : '',
@@ -24,11 +48,12 @@ function regionRow(region, blocking, target) {
     group.incompatible ? [' ', pill('Incompatible', 'bad'), h('small', {class: 'quiet'}, group.incompatible.text)] : null));
   return h('tr', {'data-key': region.party, 'data-region': region.party},
     h('th', {scope: 'row'}, region.party, region.excused ? h('small', null, 'excused') : null),
-    h('td', {'data-column': 'release'}, region.release || '–'),
-    h('td', {'data-column': 'vote'}, voteText(region)),
+    h('td', {'data-column': 'release'}, region.runs || region.release || '–',
+      region.rolledBackFrom ? h('small', {class: 'rolled-back'}, `rolled back from ${region.rolledBackFrom} at `, clock(region.rolledBackAt)) : null),
+    h('td', {'data-column': 'vote', 'data-empty': !region.votedAt}, voteText(region)),
     h('td', {'data-column': 'instances'}, instances.length ? h('ul', null, instances) : h('p', {class: 'quiet'}, 'none'),
       region.rejected ? pill('Reports rejected', 'bad') : null),
-    h('td', {'data-column': 'blocks'}, region.blocksStep ? [h('span', {class: 'mono'}, region.blocksStep), h('small', null, region.blocks)] : '–',
+    h('td', {'data-column': 'blocks', 'data-empty': !region.blocksStep}, region.blocksStep ? [h('span', {class: 'mono'}, region.blocksStep), h('small', null, region.blocks)] : '–',
       running.some((group) => group.silent && blocks(group)) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
 }
 

@@ -98,7 +98,7 @@ function partiesSection(round, target) {
   const visits = new Map((target.visits || []).map((v) => [v.party, v]));
   const tiles = [];
   const elsewhere = new Set((target.rounds || []).filter((r) => r !== round && state(r.state).key === 'GATHERING').flatMap(counted));
-  const offered = (cause.missing || []).length === 1;  // beside the sentence, already
+  const offered = offersExcuse(cause);  // beside the sentence, already
 
   const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
   const timedOut = state(round.state).key === 'EXPIRED' ? cause.here || [] : [];

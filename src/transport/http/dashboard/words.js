@@ -76,6 +76,8 @@ function badge(of) {
   const s = state(of.state);
   if (of.archived) return {...s, text: 'Archived', tone: 'neutral'};
   if (of.label) return {...s, ...of.label};  // of a backfill or a hold (activity.js)
+  const {label, attention} = of.cause || {};
+  if (label) return {...s, text: label, tone: CAUSE_TONES[short(attention, 'ATTENTION_')]};
   const want = of.needed || needed(of);
   return s.key === 'GATHERING' && want > 0 && of.present >= want ? {...s, text: 'Held'} : s;
 }

@@ -1,0 +1,15 @@
+// migration_summary.h - what a migration does, in a few words: "drop users.fax". Pure.
+#pragma once
+
+#include <string>
+
+#include "migration/source/source.h"
+#include "migration/sql/dialect.h"
+
+namespace syzygy::cli {
+
+// One line of at most kNameBytesMax bytes, which names objects but quotes no data. Empty if the migration is very
+// large, has no statements, or none that can be described.
+std::string migration_summary(Dialect dialect, const Migration& migration);
+
+}  // namespace syzygy::cli

@@ -1,0 +1,160 @@
+#include "client/cli/output/target_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <string_view>
+
+#include "base/name.h"
+#include "client/cli/output/gate_report.h"
+#include "migration/source/formats.h"
+
+namespace syzygy::cli {
+namespace {
+
+constexpr std::size_t kPlanHashDigits = 12;
+
+std::string attention_title(v1::Attention attention) {
+  switch (attention) {
+    case v1::ATTENTION_NEEDS_SOMEBODY:
+      return "Action required";
+    case v1::ATTENTION_WAITS:
+      return "Waiting";
+    case v1::ATTENTION_WORKS:
+      return "Running";
+    default:
+      return "Idle";
+  }
+}
+
+std::string report_heading(const v1::Target& target, const CommandCompleter& complete) {
+  const v1::Cause& cause = target.cause();
+  const bool urgent = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY;
+  std::string out =
+      fmt::format("{}: {}\n", legible(target.name()),
+                  urgent || cause.label().empty() ? attention_title(cause.attention()) : legible(cause.label()));
+  if (!cause.text().empty()) {
+    std::string text = "  " + cause_text(cause, complete);
+    for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1))
+      text.insert(at + 1, "  ");
+    out += text + "\n";
+  }
+  if (target.frozen()) {
+    out +=
+        "  FROZEN: the target's record is damaged, violates an invariant or was written by a newer syzygyd; see the "
+        "daemon's log\n";
+  }
+  if (target.has_resync()) {
+    out += "  RESYNCHRONISING until " + time_text(target.resync().until()) + ": " + legible(target.resync().why()) +
+           "\n    The store was restored or reset. Elections are paused, because an earlier applier may still be "
+           "running.\n    Waiting parties resume automatically. An unfenced run becomes INDETERMINATE: inspect the "
+           "database, then run syzygy resolve.\n";
+  }
+  return out;
+}
+
+std::string release_lines(const v1::ReleaseStatus& status) {
+  std::string out;
+  for (const v1::PendingMigration& one : status.pending()) {
+    const std::string what = !one.summary().empty() ? one.id() + "  " + one.summary()
+                             : one.name().empty()   ? one.id()
+                                                    : one.name();
+    out += fmt::format("  {:<9} {}\n", one.running() ? "running" : "pending", legible(what));
+  }
+  if (status.pending_omitted() > 0) out += fmt::format("  pending   and {} more\n", status.pending_omitted());
+  if (!status.rollback().empty()) out += "  rollback  " + legible(status.rollback()) + "\n";
+  return out;
+}
+
+std::string region_lines(const v1::Target& target) {
+  std::string out;
+  for (const std::string& row : region_table(target)) out += "  " + row + "\n";
+  for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
+  for (const v1::Excuse& excuse : target.excuses()) {
+    out += fmt::format("  excused: {} until {} ({})\n", legible(excuse.party()), time_text(excuse.until()),
+                       legible(excuse.reason()));
+  }
+  if (target.has_pin()) {
+    const v1::Quorum& pin = target.pin();
+    out +=
+        "  pinned to " +
+        (pin.roster_size() > 0 ? joined({pin.roster().begin(), pin.roster().end()}) : std::to_string(pin.parties())) +
+        (target.pin_reason().empty() ? "" : " (" + legible(target.pin_reason()) + ")") + "\n";
+  }
+  return out;
+}
+
+std::string member_line(const v1::Member& member) {
+  if (member.absent()) {
+    return fmt::format("    {:<16} voted     {}  at {}, until {}{}{}\n", legible(member.party()),
+                       legible(member.host()), time_text(member.joined_at()), time_text(member.vote_until()),
+                       member.release().empty() ? "" : "  rolled out " + legible(member.release()),
+                       member.reason().empty() ? "" : "  (" + legible(member.reason()) + ")");
+  }
+  const std::string standing =
+      v1::Member::Standing_Name(member.standing()).substr(std::string_view("STANDING_").size());
+  return fmt::format("    {:<16} {:<9} {}{}\n", legible(member.party()), lower_case(standing), legible(member.host()),
+                     member.may_apply() ? "" : "  (voter only)");
+}
+
+// The rounds that have not ended, and the one that the cause is about.
+std::string brief_rounds(const v1::Target& target) {
+  std::string out;
+  for (const v1::Round& round : target.rounds()) {
+    if (round.has_ended_at() && round.id() != target.cause().round_id()) continue;
+    const bool votable = round.state() == v1::ROUND_STATE_GATHERING;  // `syzygy vote` takes its hash
+    out +=
+        fmt::format("  round {}{}: {}\n", state_text(round.state()),
+                    votable ? ", plan " + round.plan_hash().substr(0, kPlanHashDigits) : "", round_line(target, round));
+  }
+  return out;
+}
+
+std::string verbose_rounds(const v1::Target& target) {
+  std::string out = fmt::format("  revision {}  token {}\n", target.revision(), target.token());
+  if (target.rounds().empty()) out += "  idle: no active or recent round\n";
+  for (const v1::Round& round : target.rounds()) {
+    out += fmt::format("  round {}  generation {}  {}  plan {} ({} step{})\n", legible(round.id()), round.generation(),
+                       state_text(round.state()), round.plan_hash().substr(0, kPlanHashDigits),
+                       round.plan().steps_size(), round.plan().steps_size() == 1 ? "" : "s");
+    out += "    " + round_line(target, round) + "\n";
+    for (const v1::Member& member : round.members()) out += member_line(member);
+  }
+  if (target.has_last_round() && target.rounds().empty()) {
+    out += "  last: " + time_text(target.last_round().ended_at()) + "  " + outcome_line(target.last_round()) + "\n";
+  }
+  for (const v1::Visit& visit : target.visits()) {
+    out += "  nothing pending: " + legible(visit.party()) + " at " + time_text(visit.at()) +
+           (visit.last_step().empty() ? "" : ", has migrations up to " + legible(visit.last_step())) + "\n";
+  }
+  return out;
+}
+
+std::string listed_state(const v1::TargetSummary& target) {
+  if (target.archived()) return "ARCHIVED";
+  // A cause without a round, such as an incompatible release, matters more than the outcome of the last one.
+  if (std::string label = legible(target.cause().label()); !label.empty() && target.cause().round_id().empty()) {
+    std::ranges::transform(label, label.begin(),
+                           [](unsigned char c) { return c == ' ' ? '_' : static_cast<char>(std::toupper(c)); });
+    return label;
+  }
+  return target.state() == v1::ROUND_STATE_UNSPECIFIED ? "-" : state_text(target.state());
+}
+
+}  // namespace
+
+std::string target_report(const v1::Target& target, const CommandCompleter& complete, Detail detail) {
+  std::string out = report_heading(target, complete);
+  for (const std::string& section : {release_lines(target.release_status()), region_lines(target),
+                                     detail == Detail::kVerbose ? verbose_rounds(target) : brief_rounds(target)}) {
+    if (!section.empty()) out += "\n" + section;
+  }
+  return out;
+}
+
+std::string target_line(const v1::TargetSummary& target) {
+  return fmt::format("{:<24} {:<14} {}", legible(target.name()), listed_state(target), legible(target.text()));
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,20 @@
+// target_report.h - a target as `syzygy status` prints it: the state of the release first, and its rounds last. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "client/cli/output/messages.h"
+#include "syzygy/v1/syzygy.pb.h"
+
+namespace syzygy::cli {
+
+// kVerbose adds identifiers, the rounds that have ended, and each round's processes.
+enum class Detail : std::uint8_t { kBrief, kVerbose };
+
+std::string target_report(const v1::Target& target, const CommandCompleter& complete, Detail detail = Detail::kBrief);
+
+// A target's line in `syzygy status` and `syzygy target list`.
+std::string target_line(const v1::TargetSummary& target);
+
+}  // namespace syzygy::cli

@@ -1,0 +1,86 @@
+// The causes that come from the state of the release (release_status.h), and not from a round.
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "api/cause_text.h"
+#include "api/release_status.h"
+#include "base/name.h"
+
+namespace syzygy::api {
+namespace {
+
+std::string incompatibility_text(const IncompatibleRelease& broken) {
+  return count_of(broken.instances, "instance", "instances") + " of " + broken.release.value + " in " +
+         names_of(broken.parties) + (broken.instances == 1 ? " is" : " are") + " running, but " +
+         round::describe(broken.why, "that release") + ".";
+}
+
+// Shows a pipeline that lacks its post-deploy step.
+Cause with_deferred(const round::Record& record, Cause idle) {
+  const std::vector<PendingMigration> pending = pending_migrations(record);
+  if (pending.empty()) return idle;
+  const bool one = pending.size() == 1;
+  Cause out;
+  out.attention = Attention::kWaits;
+  out.label = record.gate.paused ? "Paused" : "Pending";
+  out.step = pending.front().step.id.value;
+  out.text = legible("Post-deploy migration " + describe(pending.front()) +
+                     (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
+                     " waiting for syzygy migrate --post-deploy, which each region runs after its deployment.");
+  if (record.gate.paused) {
+    out.text += " Post-deploy migrations are paused.";
+    out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
+    out.next.push_back(suggest_gate_change(record, {"gate", "--resume"}, "When the incident is over"));
+  }
+  return out;
+}
+
+}  // namespace
+
+std::optional<Cause> incompatibility_cause(const round::Record& record) {
+  const std::vector<IncompatibleRelease> broken = incompatible_releases(record);
+  if (broken.empty()) return std::nullopt;
+  Cause out;
+  out.attention = Attention::kNeedsSomebody;
+  out.label = "Action required";
+  out.step = broken.front().why.step.value;
+  for (const IncompatibleRelease& one : std::span(broken).first(std::min(broken.size(), kCommandsPerKind))) {
+    out.text += incompatibility_text(one) + " ";
+  }
+  out.text = legible(out.text + "Deploy a release that has the applied migrations, or revert the migration.");
+  out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
+  return out;
+}
+
+Cause with_rollbacks(const round::Record& record, Cause cause) {
+  std::map<std::pair<ReleaseName, ReleaseName>, std::vector<PartyName>> moves;
+  for (const RegionRollback& rollback : rollbacks_of(record))
+    moves[{rollback.from, rollback.to}].push_back(rollback.party);
+  if (moves.empty()) return cause;
+  std::string text;
+  for (const auto& [move, parties] : moves) {
+    text += names_of(parties) + " rolled back from " + move.first.value + " to " + move.second.value + ". ";
+  }
+  cause.text = legible(text) + cause.text;
+  if (cause.attention != Attention::kNeedsSomebody) cause.label = "Rolled back";
+  return cause;
+}
+
+Cause with_release_state(const round::Record& record, Cause of_rounds) {
+  if (of_rounds.attention == Attention::kQuiet) {
+    const bool aborted = of_rounds.state == round::State::kDissolved || of_rounds.state == round::State::kFailed;
+    of_rounds = with_rollbacks(record, aborted ? std::move(of_rounds) : with_deferred(record, std::move(of_rounds)));
+  }
+  std::optional<Cause> broken = incompatibility_cause(record);
+  if (!broken) return of_rounds;
+  if (of_rounds.attention == Attention::kQuiet) return *std::move(broken);
+  // The round keeps its text and commands, because it may need an operator too.
+  of_rounds.attention = broken->attention;
+  of_rounds.label = broken->label;
+  of_rounds.text = broken->text + " " + of_rounds.text;
+  return of_rounds;
+}
+
+}  // namespace syzygy::api

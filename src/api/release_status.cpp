@@ -1,0 +1,241 @@
+#include "api/release_status.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <ranges>
+#include <utility>
+
+#include "base/name.h"
+#include "round/gate.h"
+#include "round/last_outcome.h"
+#include "round/step_state.h"
+#include "round/view.h"
+
+namespace syzygy::api {
+namespace {
+
+// Orders releases by age. Migrations are numbered as the daemon first sees them, which also places an old release that
+// was registered late, as during a rollback.
+struct ReleaseRank {
+  std::uint64_t migrations = 0;  // above the number of its newest
+  Instant registered_at;
+
+  friend auto operator<=>(const ReleaseRank&, const ReleaseRank&) = default;
+};
+
+ReleaseRank rank_of(const round::Release& release) {
+  return {release.steps.ranges.empty() ? 0 : release.steps.ranges.back().last + 1, release.registered_at};
+}
+
+std::set<ReleaseName> running_releases(const round::Record& record) {
+  std::set<ReleaseName> names;
+  for (const auto& [instance, presence] : record.gate.presences.all()) names.insert(presence.release);
+  return names;
+}
+
+// The releases that run, and the one that was registered last if it has not started yet but could.
+std::set<ReleaseName> current_releases(const round::Record& record) {
+  std::set<ReleaseName> names = running_releases(record);
+  const auto& known = record.catalog->releases;
+  const auto last = std::ranges::max_element(known, {}, [](const auto& entry) { return entry.second.registered_at; });
+  if (last != known.end() && !names.contains(last->first) && !record.gate.gone.contains(last->first) &&
+      round::compatibility(record, last->first).kind == round::Compatibility::Kind::kCompatible) {
+    names.insert(last->first);
+  }
+  std::erase_if(names, [&](const ReleaseName& name) { return !known.contains(name); });
+  return names;
+}
+
+class PendingList {
+ public:
+  explicit PendingList(const round::Record& record) : record_(record) {}
+
+  std::vector<PendingMigration> collect(const std::set<ReleaseName>& current) && {
+    if (const round::Round* running = round::holder(record_)) add_running(*running);
+    for (const round::Round& r : record_.rounds) {
+      if (r.state != round::State::kGathering) continue;
+      for (const Step& step : r.plan.steps) add(step);
+    }
+    if (record_.catalog->has_history) add_deferred(current);
+    return std::move(pending_);
+  }
+
+ private:
+  void add(const Step& step, bool running = false) {
+    const round::StepKey key = round::key_of(step);
+    if (!seen_.insert(key).second) return;
+    const auto summary = record_.annex.summaries.find(key);
+    pending_.push_back({step, round::name_of(record_, step),
+                        step.direction == Direction::kDown         ? "revert"
+                        : summary != record_.annex.summaries.end() ? summary->second
+                                                                   : "",
+                        running});
+  }
+
+  void add_running(const round::Round& r) {
+    for (std::size_t index = 0; index < r.plan.steps.size(); ++index) {
+      const round::StepState state = round::state_of_step(record_, r, index);
+      if (state == round::StepState::kApplied) seen_.insert(round::key_of(r.plan.steps[index]));
+      add(r.plan.steps[index], state == round::StepState::kRunning);
+    }
+  }
+
+  void add_deferred(const std::set<ReleaseName>& current) {
+    const round::Catalog& catalog = *record_.catalog;
+    for (const auto& [key, entry] : catalog.steps) {
+      if (entry.applied || entry.stage != Stage::kPostDeploy || catalog.is_applied(key.id)) continue;
+      const auto ships = [&](const ReleaseName& name) { return catalog.find(name)->steps.lists(entry.number); };
+      if (std::ranges::any_of(current, ships)) add({key.id, Direction::kUp, entry.stage, key.checksum});
+    }
+  }
+
+  const round::Record& record_;
+  std::set<round::StepKey> seen_;
+  std::vector<PendingMigration> pending_;
+};
+
+// The releases before the newest current one, newest first. Where instances report, only those that have run.
+std::vector<ReleaseName> earlier_releases(const round::Record& record, const std::set<ReleaseName>& current) {
+  const round::Catalog& catalog = *record.catalog;
+  ReleaseRank newest;
+  for (const ReleaseName& name : current) newest = std::max(newest, rank_of(*catalog.find(name)));
+  std::vector<std::pair<ReleaseRank, ReleaseName>> ranked;
+  std::vector<std::pair<ReleaseRank, ReleaseName>> deployed;
+  for (const auto& [name, release] : catalog.releases) {
+    if (!release.exact || rank_of(release) >= newest) continue;
+    ranked.emplace_back(rank_of(release), name);
+    if (current.contains(name) || record.gate.gone.contains(name)) deployed.push_back(ranked.back());
+  }
+  if (!deployed.empty()) ranked = std::move(deployed);
+  std::ranges::sort(ranked, std::greater{});
+  std::vector<ReleaseName> names;
+  for (const auto& [rank, name] : ranked | std::views::take(kRollbackReleasesMax)) names.push_back(name);
+  return names;
+}
+
+std::string why_no_rollback(const round::Compatibility& found) {
+  if (found.kind == round::Compatibility::Kind::kLacksApplied) {
+    return " is no longer safe, because it lacks migration " + found.step.value;
+  }
+  return (found.is_broken() ? " is not safe: " : " may not be safe: ") + round::describe(found, "that release");
+}
+
+void add_rollback_window(const round::Record& record, const std::vector<ReleaseName>& earlier, ReleaseStatus& status) {
+  for (const ReleaseName& release : earlier) {
+    const round::Compatibility found = round::compatibility(record, release);
+    if (found.kind == round::Compatibility::Kind::kCompatible) {
+      status.rollback_to.push_back(release);
+      continue;
+    }
+    if (!status.rollback_to.empty()) break;
+    status.rollback = "A rollback to " + release.value + why_no_rollback(found) + ".";
+    return;
+  }
+  if (status.rollback_to.empty()) return;
+  const ReleaseName& previous = status.rollback_to.front();
+  const auto last_chance = std::ranges::find_if(status.pending, [&](const PendingMigration& pending) {
+    const Step& step = pending.step;
+    return step.stage != Stage::kPreDeploy && !record.annex.backfills.contains(round::tag_of(step)) &&
+           round::breaks(record, {}, step, {}, previous);
+  });
+  status.rollback = "A rollback to " + previous.value + " is possible";
+  if (last_chance != status.pending.end()) {
+    status.rollback_until = last_chance->step.id;
+    status.rollback += " until " + describe(*last_chance) + " is applied";
+  }
+  for (std::size_t i = 1; i < status.rollback_to.size(); ++i) {
+    status.rollback += (i == 1 ? ". The schema also fits " : " and ") + status.rollback_to[i].value;
+  }
+  status.rollback += ".";
+}
+
+// The newest release that the party ran before its last one, and runs now.
+std::optional<ReleaseName> returned_to(const round::Rollout& rollout, const std::set<ReleaseName>& live) {
+  for (const ReleaseName& release : rollout.releases | std::views::reverse | std::views::drop(1)) {
+    if (live.contains(release)) return release;
+  }
+  return std::nullopt;
+}
+
+// Another service of the target also starts and stops beside the application, but it is not in the catalog.
+bool is_rollback(const round::Catalog& catalog, const ReleaseName& from, const ReleaseName& to, bool from_is_live) {
+  const round::Release* newer = catalog.find(from);
+  const round::Release* older = catalog.find(to);
+  if (newer == nullptr) return false;
+  return !from_is_live || (older != nullptr && rank_of(*older).migrations < rank_of(*newer).migrations);
+}
+
+}  // namespace
+
+std::string describe(const PendingMigration& pending) {
+  if (pending.summary.empty()) return pending.name.empty() ? pending.step.id.value : pending.name;
+  return pending.step.id.value + " (" + pending.summary + ")";
+}
+
+std::vector<PendingMigration> pending_migrations(const round::Record& record) {
+  return PendingList(record).collect(current_releases(record));
+}
+
+ReleaseStatus release_status(const round::Record& record) {
+  const std::set<ReleaseName> current = current_releases(record);
+  ReleaseStatus status;
+  status.pending = PendingList(record).collect(current);
+  if (record.catalog->has_history) add_rollback_window(record, earlier_releases(record, current), status);
+  status.rollback = legible(status.rollback);
+  if (status.pending.size() > kPendingListedMax) {
+    status.pending_omitted = status.pending.size() - kPendingListedMax;
+    status.pending.resize(kPendingListedMax);
+  }
+  return status;
+}
+
+std::vector<RegionRollback> rollbacks_of(const round::Record& record) {
+  std::map<PartyName, std::set<ReleaseName>> live;
+  for (const auto& [party, rollout] : record.annex.rollouts) {
+    if (rollout.went_back_at != Instant{}) live.try_emplace(party);
+  }
+  if (live.empty()) return {};
+  for (const auto& [instance, presence] : record.gate.presences.all()) {
+    const auto found = live.find(presence.party);
+    if (found != live.end() && !presence.silent) found->second.insert(presence.release);
+  }
+  std::vector<RegionRollback> rollbacks;
+  for (const auto& [party, releases] : live) {
+    const round::Rollout& rollout = record.annex.rollouts.at(party);
+    const std::optional<ReleaseName> to = returned_to(rollout, releases);
+    if (!to) continue;
+    const ReleaseName& from = rollout.releases.back();
+    if (is_rollback(*record.catalog, from, *to, releases.contains(from))) {
+      rollbacks.push_back({party, from, *to, rollout.went_back_at});
+    }
+  }
+  return rollbacks;
+}
+
+std::vector<IncompatibleRelease> incompatible_releases(const round::Record& record) {
+  if (!record.catalog->has_history) return {};
+  std::map<ReleaseName, IncompatibleRelease> running;
+  for (const auto& [instance, presence] : record.gate.presences.all()) {
+    if (presence.silent || presence.held_back) continue;
+    IncompatibleRelease& one = running[round::release_of(record, presence)];
+    one.since = one.instances++ == 0 ? presence.since : std::min(one.since, presence.since);
+    one.parties.insert(presence.party);
+  }
+  std::vector<IncompatibleRelease> broken;
+  for (auto& [release, one] : running) {
+    one.release = release;
+    one.why = round::compatibility(record, release);
+    if (one.why.is_broken() && one.why.state == round::StepState::kApplied) broken.push_back(std::move(one));
+  }
+  return broken;
+}
+
+bool is_reporting(const round::Record& record, const PartyName& party) {
+  return std::ranges::any_of(record.gate.presences.all(),
+                             [&](const auto& entry) { return entry.second.party == party && !entry.second.silent; });
+}
+
+}  // namespace syzygy::api

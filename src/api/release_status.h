@@ -1,0 +1,69 @@
+// release_status.h - the state of a target's release: what is pending, what can be rolled back, and what has gone wrong
+// in the regions.
+//
+// `syzygy status`, the dashboard, alerts and metrics all take it from here. Pure: a function of the record alone.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "round/compatibility.h"
+#include "round/round.h"
+
+namespace syzygy::api {
+
+inline constexpr std::size_t kPendingListedMax = 20;
+inline constexpr std::size_t kRollbackReleasesMax = 3;  // each is compared with the whole history
+
+struct PendingMigration {
+  Step step;
+  std::string name;     // "0002_fax"; may be empty
+  std::string summary;  // "drop users.fax"; may be empty
+  bool running = false;
+};
+
+// "0002 (drop users.fax)", or else its name.
+std::string describe(const PendingMigration& pending);
+
+// The steps of the rounds that have not ended, then the post-deploy migrations of the releases that are deployed or
+// being deployed.
+std::vector<PendingMigration> pending_migrations(const round::Record& record);
+
+struct ReleaseStatus {
+  std::vector<PendingMigration> pending;
+  std::size_t pending_omitted = 0;
+  std::vector<ReleaseName> rollback_to;  // earlier releases that can run on the current schema, newest first
+  StepId rollback_until;                 // the pending migration that rules out the first of them; empty: none
+  std::string rollback;                  // the same in a sentence; empty: no earlier release is known
+};
+
+ReleaseStatus release_status(const round::Record& record);
+
+// A region runs a release that it had replaced with `from`.
+struct RegionRollback {
+  PartyName party;
+  ReleaseName from;
+  ReleaseName to;
+  Instant at;
+};
+
+// Sorted by party.
+std::vector<RegionRollback> rollbacks_of(const round::Record& record);
+
+// A release that has running instances, and that an applied migration breaks.
+struct IncompatibleRelease {
+  ReleaseName release;
+  round::Compatibility why;
+  std::set<PartyName> parties;
+  std::size_t instances = 0;
+  Instant since;  // when the oldest of them started
+};
+
+std::vector<IncompatibleRelease> incompatible_releases(const round::Record& record);
+
+// Whether an instance in the party is reporting, so that the region is not down.
+bool is_reporting(const round::Record& record, const PartyName& party);
+
+}  // namespace syzygy::api

@@ -1,0 +1,109 @@
+"""The first screen describes the release, on a laptop and on a phone."""
+
+import unittest
+
+from .api import listed, new_request, step
+from .case import DashboardCase
+
+REGIONS = ["ap-south", "eu-west", "us-east"]
+CREATE = listed("0041", "STAGE_PRE_DEPLOY")
+DROP = {**listed("0042"), "summary": "drop users.fax"}
+SHIPS = {"v41": [CREATE], "v42": [CREATE, DROP]}
+SCREENS = ((390, 844), (1280, 800))
+
+
+class Release(DashboardCase):
+    def setUp(self):
+        super().setUp()
+        self.target = self._testMethodName.split("_")[-1] + "-prod"
+        self.applied = [CREATE]
+        self.call("eu-west", "v41")
+        for region in REGIONS:
+            self.report(region, "v41")
+
+    def tearDown(self):
+        self.assertEqual(self.browser.complaints(), [])
+
+    def call(self, region, release, **more):
+        body = {"request": new_request(), "party": region, "release": release, "manifest": {"steps": SHIPS[release]}}
+        return self.api.post(f"/v1/targets/{self.target}/join", {**body, "snapshot": {"applied": {"steps": self.applied}}, **more})
+
+    def report(self, region, release, **more):
+        body = {"party": region, "release": release, "instance": f"{region}-{release}"}
+        self.api.post(f"/v1/targets/{self.target}/presences", {**body, **more})
+
+    def deploy(self, region, release="v42", replaced="v41"):
+        self.call(region, release)
+        self.report(region, release)
+        self.report(region, replaced, ended=True)
+
+    def vote(self, region, **more):
+        drop = {**step("0042"), "stage": "STAGE_POST_DEPLOY", "name": "0042_drop_fax"}
+        plan = {"stage": "STAGE_POST_DEPLOY", "steps": [drop]}
+        self.call(region, "v42", plan=plan, quorum={"roster": REGIONS}, voteFor="604800s", **more)
+
+    def first_screen(self, label, *texts):
+        """Checks the label, and that the texts are visible without scrolling."""
+        show = self.browser
+        for width, height in SCREENS:
+            show.screen(width, height)
+            show.open(f"{self.daemon.url}/#/t/{self.target}")
+            show.wait_text(".head .pill", label)
+            visible = show.run(
+                """return [...document.querySelectorAll('.sentence, .release dd')].filter((node) => {
+                  const box = node.getBoundingClientRect();
+                  return box.width > 0 && box.bottom <= innerHeight && box.right <= innerWidth;
+                }).map((node) => node.innerText).join(' ');"""
+            )
+            for text in texts:
+                self.assertIn(text, visible, f"{width} px")
+            self.assertFalse(show.run("return document.documentElement.scrollWidth > innerWidth;"))
+
+    def offers(self):
+        return self.browser.run("return [...document.querySelectorAll('.cause [data-act]')].map((node) => node.dataset.act);")
+
+    def confirm(self, action):
+        self.browser.click(f'.cause [data-act="{action}"]')
+        self.browser.type('#act [name="reason"]', "errors in us-east")
+        self.browser.type('#act [name="actor"]', "Ada")
+        self.browser.click('#act [type="submit"]')
+
+    def test_a_rollout_and_a_rollback_of_orders(self):
+        self.deploy("eu-west")
+        self.first_screen(
+            "Pending", "v41 in ap-south, us-east", "v42 in eu-west", "0042 drop users.fax", "A rollback to v41 is possible until 0042"
+        )
+        self.vote("eu-west")
+        self.deploy("ap-south")
+        self.vote("ap-south")
+        self.first_screen("Rolling out", "Waiting for votes from us-east.")
+        self.assertEqual(self.offers(), ["pause", "sever"])
+        self.deploy("us-east")
+        self.deploy("us-east", "v41", "v42")
+        self.first_screen("Rolled back", "us-east rolled back from v42 to v41. Waiting for votes from us-east.", "v41 in us-east")
+        self.assertIn("rolled back from v42 at ", self.browser.text('[data-region="us-east"]'))
+        self.assertEqual(self.offers(), ["pause", "sever"])
+
+    def test_a_hold_is_paused_and_resumed_in_billing(self):
+        for region in REGIONS:
+            self.deploy(region)
+            self.vote(region, hold="7200s")
+        self.first_screen("On hold", "until the hold ends", "v42 in ap-south, eu-west, us-east", "A rollback to v41")
+        self.assertEqual(self.offers()[0], "pause")
+        self.confirm("pause")
+        self.browser.wait_text(".head .pill", "Paused")
+        self.confirm("resume")
+        self.browser.wait_text(".head .pill", "On hold")
+
+    def test_an_incompatible_release_needs_action_in_search(self):
+        for region in REGIONS:
+            self.deploy(region)
+        self.applied = [CREATE, DROP]
+        self.call("eu-west", "v42")
+        self.report("ap-south", "v41")
+        self.first_screen("Action required", "1 instance of v41 in ap-south is running", "no longer safe")
+        self.assertIn(self.target, self.browser.text('#targets [data-attention="NEEDS_SOMEBODY"]'))
+
+
+if __name__ == "__main__":
+    unittest.main()
