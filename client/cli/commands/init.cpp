@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "base/escaping.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/exit_codes.h"
 #include "client/cli/output/result.h"
@@ -48,6 +49,11 @@ int run_command(const Context& context, const InitArgs&) {
     return fail(context, kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
   const auto project = detect_project(".", s.dir, source_options(s));
+  if (!project && project.error().reason == "MIGRATIONS_WHICH") {
+    return fail(context, kExitUsage,
+                project.error().message + "\nName the directory, for example: syzygy init --dir " +
+                    for_shell(shown(project.error().metadata.at("path"))));
+  }
   if (!project) return fail(context, kExitPlan, project.error());
   const std::string directory = project->directory.string();
   if (shown(directory) != directory) {

@@ -63,7 +63,7 @@ void declare_local(CLI::App& app, Commands& commands, Settings& s) {
   syzygy init                                      # detects an existing directory, or creates migrations/
   syzygy init --dir db/migrations --format goose
 
-Exit codes: 0 written; 2 usage, or syzygy.toml exists; 65 the directory cannot be read.)");
+Exit codes: 0 written; 2 usage, syzygy.toml exists, or --dir is needed; 65 the directory cannot be read.)");
 
   auto& args = commands.arguments_of<NewArgs>("new");
   auto [create, create_flags] =

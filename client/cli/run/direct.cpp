@@ -13,6 +13,7 @@
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/backfill_wait.h"
 #include "client/cli/run/driver.h"
+#include "client/cli/run/local_database.h"
 #include "client/cli/run/release_verdict.h"
 #include "migration/plan/single_step.h"
 #include "migration/plan/stage_order.h"
@@ -245,6 +246,9 @@ int run_direct(const Context& context, Migrations& migrations, const MigrateArgs
   if (const auto allowed = context.settings.local ? migrations.target().refuse_coordinated() : Result<void>{};
       !allowed) {
     return fail(context, plan_exit_code(allowed.error()), allowed.error());
+  }
+  if (const auto recorded = context.settings.local ? record_splits(context, migrations) : Result<void>{}; !recorded) {
+    return fail(context, plan_exit_code(recorded.error()), recorded.error());
   }
   // In an emergency, the operator needs the result now.
   BackfillWait backfills(context, migrations, context.settings.local ? context.settings.timeout : Duration{0});

@@ -14,6 +14,7 @@
 #include "client/cli/output/messages.h"
 #include "client/cli/output/suggested_command.h"
 #include "client/cli/run/accepted.h"
+#include "client/cli/run/local_database.h"
 #include "history/new_table.h"
 #include "migration/plan/stage_order.h"
 #include "migration/rules/tool_syntax.h"
@@ -181,7 +182,9 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migrations.options_.schemas = schemas_for(context, project);
   migrations.options_.new_table = migration::new_table_for(
       project, migrations.directory_, dialect_of(settings.database), schema_in_address(settings).has_value());
-  auto target = migration::open_target(settings.database, migrations.options_);
+  const bool may_create = settings.local && reach == Reach::kPatiently && settings.revert_to.empty();
+  auto target = may_create ? open_or_create(context, migrations.options_)
+                           : migration::open_target(settings.database, migrations.options_);
   if (!target) return std::unexpected(target.error());
   migrations.target_ = std::move(*target);
   if (project.format == kFlyway.name && migrations.options_.schemas.first.empty()) {

@@ -275,6 +275,7 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
     error.message += " Check the URL in " + address.flag + ", and whether psql can connect to it.";
   }
   error.metadata = {{"database", address.place}};
+  if (why.state == "3D000") error.metadata["missing"] = "true";
   if (soon) error.retry_after = kLookAgain;
   return error;
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "migration/source/other_tools.h"
+#include "migration/source/search.h"
 #include "migration/source/text.h"
 
 namespace syzygy {
@@ -72,6 +73,21 @@ std::filesystem::path usual_directory(const std::filesystem::path& root, std::ve
   return (root / (used == places.end() ? places.front() : *used)).lexically_normal();
 }
 
+// Whether the directory has migrations of its own, even those of an unsupported tool.
+bool is_in_use(const std::filesystem::path& directory, const SourceOptions& options) {
+  const auto listing = list_directory(directory, options);
+  return listing && (read_listing(*listing, options) || refuse_other_tool(*listing, options));
+}
+
+Result<std::filesystem::path> find_directory(const std::filesystem::path& root, const std::vector<ProjectSign>& signs,
+                                             const SourceOptions& options) {
+  const std::filesystem::path usual = usual_directory(root, signs, options.format);
+  if (is_in_use(usual, options)) return usual;
+  auto found = search_migrations(root);
+  if (found && found->empty()) return usual;
+  return found;
+}
+
 }  // namespace
 
 Result<Listing> list_or_empty(const std::filesystem::path& directory, const SourceOptions& options) {
@@ -83,7 +99,9 @@ Result<Listing> list_or_empty(const std::filesystem::path& directory, const Sour
 Result<DetectedProject> detect_project(const std::filesystem::path& root, const std::filesystem::path& directory,
                                        const SourceOptions& options) {
   const std::vector<ProjectSign> signs = signs_in(root);
-  DetectedProject project{directory.empty() ? usual_directory(root, signs, options.format) : directory, "", ""};
+  const auto found = directory.empty() ? find_directory(root, signs, options) : directory;
+  if (!found) return std::unexpected(found.error());
+  DetectedProject project{*found, "", ""};
   const auto listing = list_or_empty(project.directory, options);
   if (!listing) return std::unexpected(listing.error());
   if (auto refused = refuse_other_tool(*listing, options)) return std::unexpected(std::move(*refused));

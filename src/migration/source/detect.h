@@ -17,8 +17,8 @@ struct DetectedProject {
   std::string evidence;             // the path that decided; empty for the default
 };
 
-// An empty `directory` is looked for in the usual places below `root`. options.format wins if it is set. Errors: as
-// read_directory(), except that the directory may be missing or empty.
+// An empty `directory` is looked for in the usual places, then anywhere below `root`. options.format wins if it is set.
+// Errors: as read_directory(), except that the directory may be missing or empty; and as search_migrations().
 Result<DetectedProject> detect_project(const std::filesystem::path& root, const std::filesystem::path& directory,
                                        const SourceOptions& options);
 

@@ -1,0 +1,91 @@
+#include "client/cli/run/local_database.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/escaping.h"
+#include "db/postgres/create_database.h"
+#include "migration/plan/single_step.h"
+#include "migration/rewrite/lineage.h"
+
+namespace syzygy::cli {
+namespace {
+
+struct SplitOriginal {
+  const Migration* first = nullptr;  // has the original's ID
+  Lineage lineage;
+};
+
+// The applied migrations that were split, and whose parts are all in the directory. Updates their checksums.
+std::vector<SplitOriginal> take_split_originals(const std::vector<Migration>& directory,
+                                                std::vector<AppliedStep>& applied) {
+  const auto is_there = [&](const StepId& id) { return find_migration(directory, id) != nullptr; };
+  std::vector<SplitOriginal> originals;
+  for (const Migration& file : directory) {
+    const auto lineage = lineage_of(file.up.text);
+    if (!lineage || !std::ranges::all_of(lineage->parts, is_there)) continue;
+    const auto row = std::ranges::find_if(applied, [&](const AppliedStep& step) { return same_id(step.id, file.id); });
+    if (row == applied.end() || !row->content.starts_with(lineage->checksum)) continue;
+    row->content = file.up.content;
+    originals.push_back({&file, *lineage});
+  }
+  return originals;
+}
+
+Result<void> record_split(const Context& context, Migrations& migrations, const SplitOriginal& original,
+                          std::vector<AppliedStep>& applied) {
+  const std::string reason = "split from " + original.first->id.value + " after that was applied";
+  PlanRequest request = plan_request(context.settings);
+  request.allow_out_of_order = true;
+  migration::RunInfo run;
+  run.who = actor_of(context.settings);
+  run.directory = migrations.known();
+  std::string ids;
+  for (const StepId& id : original.lineage.parts) {
+    ids += (ids.empty() ? "" : ", ") + id.value;
+    if (std::ranges::any_of(applied, [&](const AppliedStep& step) { return same_id(step.id, id); })) continue;
+    const auto step = step_to_mark(migrations.directory(), applied, id, request);
+    if (!step) return std::unexpected(step.error());
+    if (auto marked = migrations.target().mark_applied(run, *step, reason); !marked) return marked;
+    applied.push_back({step->id, step->content, step->stage});
+  }
+  // Last, because the old checksum is what tells the next run that this is not finished.
+  const auto accepted = migrations.target().accept(original.first->id, original.first->up.content, run.who, reason);
+  if (!accepted) return std::unexpected(accepted.error());
+  context.reporter.say(
+      shown(original.first->id.value + " was split after this database applied it; recorded " + ids + " as applied"));
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<migration::Target>> open_or_create(const Context& context,
+                                                          const migration::TargetOptions& options) {
+  const std::string& url = context.settings.database;
+  auto target = migration::open_target(url, options);
+  if (target || !target.error().metadata.contains("missing")) return target;
+  const std::string place = target.error().metadata["database"];
+  if (auto created = migration::create_postgres_database(url, options); !created) {
+    created.error().message = place + " does not exist, and could not be created: " + created.error().message +
+                              ". Check the name in the URL, or create the database as a role that may.";
+    return std::unexpected(created.error());
+  }
+  context.reporter.say("created " + place);
+  return migration::open_target(url, options);
+}
+
+Result<void> record_splits(const Context& context, Migrations& migrations) {
+  const auto was_split = [](const Migration& file) { return lineage_of(file.up.text).has_value(); };
+  if (std::ranges::none_of(migrations.directory(), was_split)) return {};
+  const auto snapshot = migrations.read_history();
+  if (!snapshot) return std::unexpected(snapshot.error());
+  std::vector<AppliedStep> applied = migration::applied_steps(*snapshot);
+  for (const SplitOriginal& original : take_split_originals(migrations.directory(), applied)) {
+    if (auto prepared = migrations.target().prepare(); !prepared) return prepared;
+    if (auto recorded = record_split(context, migrations, original, applied); !recorded) return recorded;
+  }
+  return {};
+}
+
+}  // namespace syzygy::cli

@@ -1,0 +1,18 @@
+// local_database.h - what a local run does for a development database before it plans.
+#pragma once
+
+#include <memory>
+
+#include "client/cli/run/migrations.h"
+
+namespace syzygy::cli {
+
+// As open_target() with --database, but creates a PostgreSQL database that does not exist.
+Result<std::unique_ptr<migration::Target>> open_or_create(const Context& context,
+                                                          const migration::TargetOptions& options);
+
+// If `split` has replaced a migration that the database has applied, records the new files as applied, because together
+// they make the same change. An interrupted call is completed by the next.
+Result<void> record_splits(const Context& context, Migrations& migrations);
+
+}  // namespace syzygy::cli
