@@ -1,5 +1,5 @@
-# GitHub Actions: lint and check the migrations of a pull request. Copy it to .github/workflows/migrations.yml, and name your image and
-# your directory (twice: a path filter takes no variables). Nothing runs where no migration changed; so do not make it a required check.
+# GitHub Actions: check the migrations of a pull request. Copy this to .github/workflows/migrations.yml, and set your image and the paths
+# of your migrations. It does not run if no migration changed, so do not make it a required check.
 name: migrations
 
 on:
@@ -8,10 +8,10 @@ on:
 
 permissions:
   contents: read
+  pull-requests: write # for the comment
 
 env:
   SYZYGY_IMAGE: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
-  MIGRATIONS: migrations
 
 jobs:
   migrations:
@@ -20,13 +20,18 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # --since and --base need the full history to find the merge base
-      - name: What these migrations break, block, rewrite or lose
+          fetch-depth: 0 # the merge base is found in the history
+          persist-credentials: false
+      - name: Check that the branch can ship in one release
         run: >-
-          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository "$SYZYGY_IMAGE"
-          syzygy lint "$MIGRATIONS" --since "origin/$GITHUB_BASE_REF" --output github
-      - name: Whether this branch can ship in one pre-deploy, deploy, post-deploy
-        if: ${{ !cancelled() }}
-        run: >-
-          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository "$SYZYGY_IMAGE"
-          syzygy check "$MIGRATIONS" --base "origin/$GITHUB_BASE_REF" --output github
+          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository --env GITHUB_BASE_REF
+          "$SYZYGY_IMAGE" syzygy check --strict --output github
+      - name: Comment on the pull request
+        if: ${{ !cancelled() && !github.event.pull_request.head.repo.fork }} # a fork's token cannot write
+        env:
+          GH_TOKEN: ${{ github.token }}
+          NUMBER: ${{ github.event.number }}
+        run: |
+          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository --env GITHUB_BASE_REF \
+            "$SYZYGY_IMAGE" syzygy check --strict --output markdown > "$RUNNER_TEMP/comment.md" || test -s "$RUNNER_TEMP/comment.md"
+          gh pr comment "$NUMBER" --body-file "$RUNNER_TEMP/comment.md" --edit-last --create-if-none

@@ -10,17 +10,14 @@ migrations:
   variables:
     SYZYGY_IMAGE: registry.example.com/syzygy:0.2.0 # docker build -t ... . in Syzygy's repository
     MIGRATIONS: migrations
-    GIT_DEPTH: "0" # --since and --base need the full history to find the merge base
+    GIT_DEPTH: "0" # the merge base is found in the history
     # The checkout belongs to another user than the one that the image runs as.
     GIT_CONFIG_COUNT: "1"
     GIT_CONFIG_KEY_0: safe.directory
     GIT_CONFIG_VALUE_0: "*"
   script:
     - syzygy lint "$MIGRATIONS" --since "$CI_MERGE_REQUEST_DIFF_BASE_SHA" --output gitlab > gl-code-quality-report.json || true
-    - failed=0 # both are to be read, whichever fails
-    - syzygy check "$MIGRATIONS" --base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" || failed=1
-    - syzygy lint "$MIGRATIONS" --since "$CI_MERGE_REQUEST_DIFF_BASE_SHA" || failed=1
-    - exit $failed
+    - syzygy check "$MIGRATIONS" --strict
   artifacts:
     when: always
     reports:

@@ -20,6 +20,8 @@ from .support.processes import ScratchDirectory
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 GITHUB = os.path.join(ROOT, "deploy", "ci", "github.yml")
 GITLAB = os.path.join(ROOT, "deploy", "ci", "gitlab.yml")
+GITHUB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "github-deploy.yml")
+GITLAB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "gitlab-deploy.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
 PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
 CHECKS = os.path.join(ROOT, ".github", "workflows", "checks.yml")
@@ -34,8 +36,9 @@ def load(path: str) -> Dict[Any, Any]:
 
 
 def scripts() -> List[str]:
-    (github,) = load(GITHUB)["jobs"].values()
-    return [step["run"] for step in github["steps"] if "run" in step] + [line for job in load(GITLAB).values() for line in job["script"]]
+    steps = [step for path in (GITHUB, GITHUB_DEPLOY) for job in load(path)["jobs"].values() for step in job["steps"]]
+    jobs = [job for path in (GITLAB, GITLAB_DEPLOY) for job in load(path).values()]
+    return [step["run"] for step in steps if "run" in step] + [line for job in jobs for line in job.get("script", [])]
 
 
 def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.CompletedProcess[str]":
@@ -47,8 +50,8 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
         for schema, paths in (
-            ("vendor.github-workflows", [GITHUB, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
-            ("vendor.gitlab-ci", [GITLAB]),
+            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
+            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY]),
         ):
             done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
@@ -66,7 +69,14 @@ class CiTest(unittest.TestCase):
                 self.assertLessEqual(
                     {word for word in words if word.startswith("--")}, flags_in(help_of(os.environ["SYZYGY"], words[0])), script
                 )
-        self.assertEqual(sorted(used), ["check", "check", "lint", "lint", "lint"])
+        self.assertEqual(sorted(used), ["check"] * 3 + ["lint"] + ["migrate"] * 5)
+
+    def test_a_scheduled_run_only_migrates_after_the_deployment(self) -> None:
+        workflow = load(GITHUB_DEPLOY)
+        self.assertIn("schedule", workflow[True])  # YAML reads `on` as true
+        scheduled = [step["run"] for step in workflow["jobs"]["region"]["steps"][2:] if "if" not in step]
+        self.assertEqual(scheduled, ["syzygy migrate --post-deploy"])
+        self.assertEqual(load(GITLAB_DEPLOY)["post-deploy"]["script"], scheduled)
 
     def test_the_release_calls_what_there_is(self) -> None:
         steps = [step["run"] for job in load(RELEASE)["jobs"].values() for step in job.get("steps", []) if "run" in step]

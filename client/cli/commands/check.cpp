@@ -1,19 +1,23 @@
-// syzygy check --base origin/main: checks that a branch can ship in one release (pre-deploy, deploy, post-deploy).
-#include <fmt/format.h>
-
+// syzygy check: checks that a branch can ship in one release (pre-deploy, deploy, post-deploy), and lints its
+// migrations.
 #include <algorithm>
-#include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
 #include <utility>
 
 #include "base/escaping.h"
 #include "base/name.h"
+#include "base/shell.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/lint/catalogue.h"
+#include "client/cli/lint/findings.h"
 #include "client/cli/lint/git.h"
+#include "client/cli/output/check_report.h"
 #include "client/cli/output/exit_codes.h"
+#include "client/cli/output/migration_summary.h"
 #include "client/cli/run/migrations.h"
 #include "migration/rules/verdict.h"
+#include "migration/source/detect.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
 
@@ -21,28 +25,13 @@ namespace syzygy::cli {
 namespace {
 
 namespace fs = std::filesystem;
-namespace json = boost::json;
 
-struct Problem {
-  std::string reason;
-  std::string file;  // empty: the directory as a whole
-  std::string line = "1";
-  std::string message;
-};
-
-struct Verdict {
-  std::vector<Problem> problems;
-  std::vector<std::string> before;  // the files, in their order
-  std::vector<std::string> after;
-  std::string first_irreversible;  // the first file that rules out a rollback; empty if none
-};
-
-Problem problem_of(const Error& error) {
+CheckProblem problem_of(const Error& error) {
   const auto of = [&](const std::string& key) {
     const auto found = error.metadata.find(key);
     return found == error.metadata.end() ? std::string() : found->second;
   };
-  Problem problem{error.reason, of("file").empty() ? of("path") : of("file"), "1", shown_lines(error.message)};
+  CheckProblem problem{error.reason, of("file").empty() ? of("path") : of("file"), "1", shown_lines(error.message)};
   if (!of("line").empty() && of("line") != "0") problem.line = of("line");
   return problem;
 }
@@ -54,7 +43,7 @@ bool is_repeatable(const std::string& name) { return fs::path(name).filename().s
 
 // A merged migration may already be applied somewhere.
 void look_at_merged(const BranchFiles& files, const std::string& directory, const std::string& base,
-                    std::vector<Problem>& problems) {
+                    std::vector<CheckProblem>& problems) {
   const auto add = [&](const std::string& name, std::string reason, const std::string& what) {
     if (!is_migration(name) || is_repeatable(name)) return;
     const std::string path = shown((fs::path(directory) / name).string());
@@ -69,8 +58,8 @@ void look_at_merged(const BranchFiles& files, const std::string& directory, cons
 }
 
 // The directory after the merge: the work tree plus the files added to the base since the branch point.
-Result<Listing> as_merged(const Settings& settings, const CheckArgs& args, const BranchFiles& files,
-                          std::vector<Problem>& problems) {
+Result<Listing> as_merged(const Settings& settings, const std::string& base, const BranchFiles& files,
+                          std::vector<CheckProblem>& problems) {
   auto listing = list_directory(settings.dir, source_options(settings));
   if (!listing) return listing;
   for (const auto& [name, bytes] : files.merged) {
@@ -78,8 +67,8 @@ Result<Listing> as_merged(const Settings& settings, const CheckArgs& args, const
       const std::string path = (fs::path(settings.dir) / name).string();
       if (is_migration(name)) {
         problems.push_back({"MERGED_CHANGED", path, "1",
-                            shown(path + ": " + args.base + " now has a migration with the same name; rebase on " +
-                                  args.base + " and renumber this one")});
+                            shown(path + ": " + base + " now has a migration with the same name; rebase on " + base +
+                                  " and renumber this one")});
       }
       continue;
     }
@@ -107,21 +96,28 @@ std::string reason_of(const Objection& objection) {
   return objection.answer == ReleaseAnswer::kBreaksRelease ? "BREAKS_RELEASE" : "NEEDS_DECISION";
 }
 
-void add_objections(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
-                    std::vector<Problem>& problems) {
+// Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
+void judge(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
+           const std::string& format, const LintOptions& options, CheckReport& report) {
   std::vector<bool> pending;
   pending.reserve(migrations.size());
   for (const Migration& migration : migrations) pending.push_back(is_pending(settings, files, migration));
   const ReleaseVerdict verdict =
-      judge_release(migrations, pending, {.dialect = dialect_of(settings), .stages = settings.stages});
+      judge_release(migrations, pending, {.dialect = options.dialect, .stages = settings.stages});
+  report.lint = lint(migrations, pending, options);
+  report.presentation = adapt_to_format(format, migrations, pending, report.lint);
   for (const Objection& one : verdict.objections) {
-    problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), describe(one)});
+    report.problems.push_back({reason_of(one), one.file, std::to_string(one.place.line), describe(one)});
+    std::erase_if(report.lint.findings, [&](const Finding& finding) {
+      return finding.rule->id == one.rule && finding.file == one.file && finding.place.line == one.place.line;
+    });
   }
+  std::erase_if(report.lint.findings, [](const Finding& finding) { return finding.ignored_because.has_value(); });
 }
 
 // False if a plan cannot be made.
 bool make_plans(const Settings& settings, const std::vector<Migration>& migrations, const BranchFiles& files,
-                Verdict& verdict) {
+                CheckReport& verdict) {
   PlanRequest request = plan_request(settings);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
@@ -130,13 +126,17 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
   for (const Migration& migration : migrations) {
     if (!is_pending(settings, files, migration)) applied.push_back({migration.id, "", std::nullopt});
   }
+  const auto described = [&](const PlannedStep& step) {
+    const Migration* migration = find_migration(migrations, step.step.id);
+    return CheckedFile{step.file, migration == nullptr ? "" : migration_summary(request.dialect, *migration)};
+  };
   auto before = make_plan(migrations, applied, request);
   if (!before) {
     verdict.problems.push_back(problem_of(before.error()));
     return false;
   }
   for (const PlannedStep& step : before->steps) {
-    verdict.before.push_back(step.file);
+    verdict.before.push_back(described(step));
     applied.push_back({step.step.id, "", step.step.stage});
   }
   request.stage = PlanStage::kAll;
@@ -147,115 +147,98 @@ bool make_plans(const Settings& settings, const std::vector<Migration>& migratio
     return false;
   }
   for (const PlannedStep& step : after->steps) {
-    verdict.after.push_back(step.file);
+    verdict.after.push_back(described(step));
     if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
       verdict.first_irreversible = step.file;
   }
   return true;
 }
 
-std::string joined(const std::vector<std::string>& files) {
-  std::string text;
-  for (const std::string& file : files) text += (text.empty() ? "" : ", ") + shown(fs::path(file).filename().string());
-  return text;
+// Looks below the current directory, then in the whole repository.
+Result<std::string> find_directory(const Settings& settings) {
+  for (const std::string& root : {std::string("."), work_tree_root()}) {
+    if (root.empty()) continue;
+    auto project = detect_project(root, {}, source_options(settings));
+    if (!project && project.error().reason == "MIGRATIONS_WHICH") {
+      project.error().message +=
+          "\nName the directory, for example: syzygy check " + for_shell(shown(project.error().metadata.at("path")));
+    }
+    if (!project) return std::unexpected(project.error());
+    if (std::error_code error; fs::is_directory(project->directory, error)) return project->directory.string();
+  }
+  return failure(ErrorCode::kNotFound, "MIGRATIONS_MISSING",
+                 "found no migrations directory; run syzygy check migrations/, or set dir = \"migrations\" in "
+                 "syzygy.toml");
 }
 
-std::string for_github(std::string_view text, bool property) {
-  std::string escaped;
-  for (const char c : text) {
-    const bool also = property && (c == ':' || c == ',');
-    if (c == '%' || c == '\n' || c == '\r' || also) {
-      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    } else {
-      escaped.push_back(c);
-    }
-  }
-  return escaped;
+// `catalogue` receives the tables of --database, and must outlive the options.
+Result<LintOptions> lint_options(const Settings& settings, const CheckArgs& args, Catalogue& catalogue) {
+  LintOptions options;
+  options.dialect = dialect_of(settings);
+  options.stages = settings.stages;
+  options.one_plan = true;
+  auto severities = chosen_severities(settings, {});
+  if (!severities) return std::unexpected(severities.error());
+  options.severities = std::move(*severities);
+  if (args.database.empty() || options.dialect != Dialect::kPostgres) return options;
+  auto read = read_catalogue(args.database, settings.password_command);
+  if (!read) return std::unexpected(read.error());
+  catalogue = std::move(*read);
+  options.catalogue = &catalogue.schema;
+  options.server = catalogue.server;
+  options.server_known = true;
+  return options;
 }
 
-std::string summary(const CheckArgs& args, const Verdict& verdict) {
-  if (!verdict.problems.empty()) {
-    return fmt::format("this branch cannot ship in one release (pre-deploy, deploy, post-deploy): {} problem{}\n",
-                       verdict.problems.size(), verdict.problems.size() == 1 ? "" : "s");
+int check_branch(const Context& context, const Settings& settings, const CheckArgs& args, CheckReport& report) {
+  const SourceOptions source = source_options(settings);
+  if (auto there = list_directory(settings.dir, source); !there) {
+    return fail(context, plan_exit_code(there.error()), there.error().message);
   }
-  if (verdict.before.empty() && verdict.after.empty()) {
-    return "no new migrations since " + shown(args.base) + "\n";
-  }
-  return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
-         (verdict.before.empty() ? "nothing" : joined(verdict.before)) + "\n  post-deploy  " +
-         (verdict.after.empty() ? "nothing" : joined(verdict.after)) + "\n  rollback     " +
-         (verdict.first_irreversible.empty()
-              ? std::string("at any time: the previous release is compatible with every migration")
-              : "until " + joined({verdict.first_irreversible}) + " is applied, which breaks the previous release") +
-         "\n";
-}
+  const auto base = args.base.empty() ? default_base(settings.dir) : args.base;
+  const auto files = base ? branch_files(settings.dir, *base) : std::unexpected(base.error());
+  if (!files) return fail(context, kExitUsage, files.error().message);
+  Catalogue catalogue;
+  const auto options = lint_options(settings, args, catalogue);
+  if (!options) return fail(context, kExitUsage, options.error().message);
 
-std::string render(const Settings& settings, const CheckArgs& args, const Verdict& verdict) {
-  if (settings.output == "json") {
-    json::array problems;
-    for (const Problem& problem : verdict.problems) {
-      problems.push_back(json::object{{"reason", problem.reason},
-                                      {"file", problem.file},
-                                      {"line", std::stoll(problem.line)},
-                                      {"message", problem.message}});
-    }
-    return json::serialize(json::object{{"base", args.base},
-                                        {"ships", verdict.problems.empty()},
-                                        {"pre_deploy", json::value_from(verdict.before)},
-                                        {"post_deploy", json::value_from(verdict.after)},
-                                        {"no_rollback_after", verdict.first_irreversible},
-                                        {"problems", problems}}) +
-           "\n";
+  report.base = *base;
+  look_at_merged(*files, settings.dir, *base, report.problems);
+  const auto listing = as_merged(settings, *base, *files, report.problems);
+  if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
+  const auto migrations = read_listing(*listing, source);
+  if (!migrations) {
+    report.problems.push_back(problem_of(migrations.error()));
+  } else if (make_plans(settings, *migrations, *files, report)) {
+    const auto format = choose_format(*listing, settings.format);
+    judge(settings, *migrations, *files, format ? std::string((*format)->name) : "", *options, report);
   }
-  std::string text;
-  for (const Problem& problem : verdict.problems) {
-    if (settings.output == "github") {
-      text +=
-          "::error " +
-          (problem.file.empty() ? ""
-                                : "file=" + for_github(path_in_repository(problem.file, settings.dir), true) + ",") +
-          "line=" + problem.line + ",title=" + for_github(problem.reason, true) +
-          "::" + for_github(problem.message, false) + "\n";
-    } else {
-      text += problem.message + "\n\n";
-    }
-  }
-  return text + summary(args, verdict);
+  return kExitOk;
 }
 
 }  // namespace
 
 int run_command(const Context& context, const CheckArgs& args) {
   Settings settings = context.settings;
+  if (!args.database.empty()) settings.database = args.database;
   if (!args.directory.empty()) settings.dir = args.directory;
   if (settings.dir.empty()) {
-    return fail(context, kExitUsage,
-                "no migrations directory given; run syzygy check migrations/ --base origin/main, or set dir = "
-                "\"migrations\" in syzygy.toml");
+    const auto found = find_directory(settings);
+    if (!found) return fail(context, kExitUsage, found.error().message);
+    settings.dir = *found;
   }
-  if (const int code = require(context, args.base, "--base", "origin/main")) return code;
-  Verdict verdict;
-  if (auto there = list_directory(settings.dir, source_options(settings)); !there) {
-    return fail(context, plan_exit_code(there.error()), there.error().message);
-  }
-  const auto files = branch_files(settings.dir, args.base);
-  if (!files) return fail(context, kExitUsage, files.error().message);
-  look_at_merged(*files, settings.dir, args.base, verdict.problems);
-  const auto listing = as_merged(settings, args, *files, verdict.problems);
-  if (!listing) return fail(context, plan_exit_code(listing.error()), listing.error().message);
-  const auto migrations = read_listing(*listing, source_options(settings));
-  if (migrations) {
-    if (make_plans(settings, *migrations, *files, verdict)) {
-      add_objections(settings, *migrations, *files, verdict.problems);
-    }
-  } else {
-    verdict.problems.push_back(problem_of(migrations.error()));
-  }
-  const std::string text = render(settings, args, verdict);
+  CheckReport report;
+  report.directory = settings.dir;
+  report.strict = args.strict;
+  if (const int code = check_branch(context, settings, args, report)) return code;
+  const bool fails_strictly = strict_failures(report) > 0;
+  const bool ships = report.problems.empty();
+  const std::string text = render_check(std::move(report), settings.output);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
     return fail(context, kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
   }
-  return verdict.problems.empty() ? kExitOk : kExitPlan;
+  if (!ships) return kExitPlan;
+  return fails_strictly ? kExitFindings : kExitOk;
 }
 
 }  // namespace syzygy::cli

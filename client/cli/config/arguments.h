@@ -215,7 +215,9 @@ struct SplitArgs {
 
 struct CheckArgs {
   std::string directory;  // takes precedence over --dir
-  std::string base;
+  std::string base;       // empty: the default branch
+  std::string database;   // only from the command line
+  bool strict = false;
 };
 
 // The alternative identifies the command.

@@ -134,17 +134,23 @@ Exit codes: 0 written, or nothing to split; 1 with --check: there is something t
 void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<CheckArgs>("check");
   auto [sub, flags] = add_command(commands, app, "check", "Check that a branch's migrations can ship in one release");
-  sub->add_option("directory", args.directory, "The migrations directory [--dir]");
-  flags->text("--base", args.base, "The git revision that the branch will be merged into, e.g. origin/main");
+  sub->add_option("directory", args.directory, "The migrations directory [--dir, or the repository's only one]");
+  flags->text("--base", args.base, "The git revision that the branch will be merged into [the default branch]");
+  flags->yes("--strict", args.strict, "Also fail on lock hazards, and on any other lint error");
+  // Not a setting: a pull request must not reach the database that the pipelines configure.
+  sub->add_option("--database", args.database, "Lint with this database's tables and sizes. Only on the command line");
   add_stages(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
-  flags->one_of("--output", s.output, "text, json or github", {"text", "json", "github"})->capture_default_str();
+  flags->one_of("--output", s.output, "text, json, github or markdown", {"text", "json", "github", "markdown"})
+      ->capture_default_str();
   sub->footer(R"(Examples:
-  syzygy check migrations/ --base origin/main
-  syzygy check migrations/ --base origin/main --output github   # annotations on the pull request
+  syzygy check
+  syzygy check --strict --output github         # annotations on the pull request
+  syzygy check --output markdown                # a comment for the pull request
+  syzygy check migrations/ --base origin/next
 
-Exit codes: 0 the branch can ship; 2 usage or git error; 65 the branch cannot ship in one release.)");
+Exit codes: 0 the branch can ship; 1 with --strict: it has a lock hazard or a lint error; 2 usage or git error; 65 the branch cannot ship in one release.)");
 }
 
 }  // namespace

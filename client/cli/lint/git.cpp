@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <utility>
 #include <vector>
 
@@ -78,12 +79,7 @@ class Git {
     return run(command);
   }
 
-  // The revision's commit, and its merge base with HEAD. Later changes to the base do not count as the branch's.
-  struct Base {
-    std::string commit;
-    std::string left_at;
-  };
-  [[nodiscard]] Result<Base> base(const std::string& revision) const {
+  [[nodiscard]] Result<void> check_work_tree() const {
     const Output inside = (*this)({"rev-parse", "--is-inside-work-tree"});
     if (inside.code == 127) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_MISSING",
@@ -94,6 +90,16 @@ class Git {
                      flag_ + " requires a git work tree, but " + directory_ +
                          " is not in one (or git refuses to read it); run git status there to see why");
     }
+    return {};
+  }
+
+  // The revision's commit, and its merge base with HEAD. Later changes to the base do not count as the branch's.
+  struct Base {
+    std::string commit;
+    std::string left_at;
+  };
+  [[nodiscard]] Result<Base> base(const std::string& revision) const {
+    if (auto usable = check_work_tree(); !usable) return std::unexpected(usable.error());
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
@@ -174,6 +180,33 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
     files.merged.emplace(name, std::move(shown.text));
   }
   return files;
+}
+
+Result<std::string> default_base(const std::string& directory) {
+  const Git git(directory, "syzygy check");
+  if (auto usable = git.check_work_tree(); !usable) return std::unexpected(usable.error());
+  for (const auto& [variable, prefix] :
+       {std::pair{"GITHUB_BASE_REF", "origin/"}, std::pair{"CI_MERGE_REQUEST_DIFF_BASE_SHA", ""}}) {
+    const char* value = std::getenv(variable);
+    if (value != nullptr && *value != '\0') return prefix + std::string(value);
+  }
+  std::vector<std::string> branches = {"origin/main", "origin/master", "main", "master", "origin/trunk", "trunk"};
+  if (const Output head = git({"symbolic-ref", "--quiet", "--short", "refs/remotes/origin/HEAD"}); head.code == 0) {
+    branches.insert(branches.begin(), first_line(head.text));
+  }
+  for (const std::string& branch : branches) {
+    if (git({"rev-parse", "--verify", "--quiet", branch + "^{commit}"}).code == 0) return branch;
+  }
+  return failure(
+      ErrorCode::kFailedPrecondition, "GIT_REVISION",
+      "cannot find the repository's default branch; pass the branch that this one will be merged into, as in "
+      "--base origin/main (a shallow checkout in CI may need fetch-depth: 0)");
+}
+
+std::string work_tree_root() {
+  const Output up = run({"git", "rev-parse", "--show-cdup"});
+  if (up.code != 0) return {};
+  return first_line(up.text).empty() ? "." : first_line(up.text);
 }
 
 std::string path_in_repository(const std::string& file, const std::string& directory) {

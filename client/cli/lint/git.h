@@ -22,6 +22,13 @@ struct BranchFiles {
 };
 Result<BranchFiles> branch_files(const std::string& directory, const std::string& base);
 
+// The revision that a pull request is merged into: as GitHub Actions or GitLab CI name it, or else the default branch.
+// Errors: as above; GIT_REVISION if there is none.
+Result<std::string> default_base(const std::string& directory);
+
+// The root of the work tree that contains the current directory, relative to it; empty if there is none.
+std::string work_tree_root();
+
 // A file's path as CI systems expect it: relative to the root of the work tree, or else to the current directory.
 std::string path_in_repository(const std::string& file, const std::string& directory);
 

@@ -7,11 +7,10 @@
 #include <optional>
 #include <set>
 
-#include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/lint/catalogue.h"
 #include "client/cli/lint/directory.h"
-#include "client/cli/lint/exposed_down.h"
+#include "client/cli/lint/findings.h"
 #include "client/cli/lint/git.h"
 #include "client/cli/lint/report.h"
 #include "client/cli/output/exit_codes.h"
@@ -19,7 +18,6 @@
 #include "client/cli/run/migrations.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rules/linter.h"
-#include "migration/rules/tool_syntax.h"
 #include "migration/source/files.h"
 
 namespace syzygy::cli {
@@ -89,36 +87,6 @@ Result<Scope> scope_of(const Settings& settings, const LintArgs& args) {
   return scope;
 }
 
-// The severities of syzygy.toml and of --severity RULE=LEVEL, which wins.
-Result<std::map<std::string, Severity>> severities(const Settings& settings, const LintArgs& args) {
-  std::map<std::string, Severity> chosen;
-  const auto set = [&](const std::string& name, const std::string& level) -> Result<void> {
-    const Rule* rule = find_rule(name);
-    const auto severity = severity_of(level);
-    if (rule == nullptr) {
-      return failure(
-          ErrorCode::kInvalidArgument, "RULE_UNKNOWN",
-          "cannot set the severity of unknown rule \"" + printable(name) + "\"; syzygy explain lists the rules");
-    }
-    if (!severity) {
-      return failure(
-          ErrorCode::kInvalidArgument, "SEVERITY_UNKNOWN",
-          "\"" + printable(level) + "\" is not a valid severity for " + name + "; use off, note, warning or error");
-    }
-    chosen[std::string(rule->id)] = *severity;
-    return {};
-  };
-  for (const auto& [name, level] : settings.lint_severities) {
-    if (auto done = set(name, level); !done) return std::unexpected(done.error());
-  }
-  for (const std::string& given : args.severity) {
-    const auto equals = given.find('=');
-    const std::string level = equals == std::string::npos ? "" : given.substr(equals + 1);
-    if (auto done = set(given.substr(0, equals), level); !done) return std::unexpected(done.error());
-  }
-  return chosen;
-}
-
 // The migrations that the database's history lists as applied.
 Result<std::vector<AppliedStep>> applied_in(const Context& context) {
   auto target = migration::open_target(context.settings.database, target_options(context));
@@ -156,7 +124,7 @@ int run_command(const Context& context, const LintArgs& args) {
     options.server = *args.server_version;
     options.server_known = true;
   }
-  auto chosen = severities(settings, args);
+  auto chosen = chosen_severities(settings, args.severity);
   if (!chosen) return refuse(context, chosen.error().message);
   options.severities = std::move(*chosen);
 
@@ -219,20 +187,7 @@ int run_command(const Context& context, const LintArgs& args) {
     if (changed && !changed->contains(fs::path(finding->file).lexically_relative(directory).string())) continue;
     report.findings.push_back(std::move(*finding));
   }
-  for (std::size_t i = 0; i < migrations.size(); ++i) {
-    auto finding = selected[i] ? find_exposed_down(listing->format, migrations[i]) : std::nullopt;
-    if (finding) report.findings.push_back(std::move(*finding));
-  }
-  Presentation presentation;
-  const auto speaks_of_ours = [](const Finding& finding) {
-    return finding.safe.contains(kOutsideMark) || finding.safe.contains(kDownMark);
-  };
-  if (std::ranges::any_of(report.findings, speaks_of_ours)) {
-    presentation.format = listing->format;
-    for (Finding& finding : report.findings) {
-      if (speaks_of_ours(finding)) finding.safe = in_words_of(presentation.format, finding.safe);
-    }
-  }
+  const Presentation presentation = adapt_to_format(listing->format, migrations, selected, report);
   return report_findings(context, report, presentation,
                          {directory, args.baseline, args.write_baseline, args.warnings_as_errors});
 }

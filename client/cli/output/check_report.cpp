@@ -1,0 +1,228 @@
+#include "client/cli/output/check_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <filesystem>
+#include <span>
+
+#include "base/escaping.h"
+#include "base/name.h"
+#include "client/cli/lint/git.h"
+
+namespace syzygy::cli {
+namespace {
+
+// They keep a comment below GitHub's limit of 65,536 characters.
+constexpr std::size_t kCommentFilesMax = 25;  // of each stage
+constexpr std::size_t kCommentNotesMax = 10;  // problems, and findings
+constexpr std::size_t kCommentNoteBytesMax = 1'500;
+
+bool fails_strictly(const Finding& finding) {
+  const bool locks = finding.rule->group == HazardGroup::kBlocks || finding.rule->group == HazardGroup::kRewrites;
+  return finding.severity == Severity::kError || (locks && finding.severity == Severity::kWarning);
+}
+
+std::string counted_noun(std::size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+std::string base_name(const std::string& path) { return shown(std::filesystem::path(path).filename().string()); }
+
+std::string file_names(const std::vector<CheckedFile>& files) {
+  std::string text;
+  for (const CheckedFile& file : files) text += (text.empty() ? "" : ", ") + base_name(file.path);
+  return text.empty() ? "nothing" : text;
+}
+
+// `file` is first_irreversible, as the format shows it.
+std::string rollback_window(const CheckReport& report, const std::string& file) {
+  if (report.first_irreversible.empty()) return "at any time: the previous release is compatible with every migration";
+  return "until " + file + " is applied, which breaks the previous release";
+}
+
+std::string strict_verdict(const CheckReport& report) {
+  const std::size_t failures = strict_failures(report);
+  return failures == 0 ? "" : "--strict fails on " + counted_noun(failures, "finding") + " above\n";
+}
+
+std::string rendered_findings(const CheckReport& report, std::string_view format) {
+  LintView view{report.lint, std::vector<bool>(report.lint.findings.size(), true), {}, report.presentation};
+  for (const Finding& finding : report.lint.findings) {
+    if (finding.severity == Severity::kError) ++view.counts.errors;
+    if (finding.severity == Severity::kWarning) ++view.counts.warnings;
+    if (finding.severity == Severity::kNote) ++view.counts.notes;
+  }
+  std::string text;
+  render(view, format, [&](std::string_view piece) { text += piece; });
+  return text;
+}
+
+// ---- text and github
+
+std::string verdict_lines(const CheckReport& report) {
+  if (!report.problems.empty()) {
+    return "this branch cannot ship in one release (pre-deploy, deploy, post-deploy): " +
+           counted_noun(report.problems.size(), "problem") + "\n";
+  }
+  if (report.before.empty() && report.after.empty()) return "no new migrations since " + shown(report.base) + "\n";
+  return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
+         file_names(report.before) + "\n  post-deploy  " + file_names(report.after) + "\n  rollback     " +
+         rollback_window(report, base_name(report.first_irreversible)) + "\n" + strict_verdict(report);
+}
+
+std::string for_workflow_command(std::string_view text, bool property) {
+  std::string escaped;
+  for (const char c : text) {
+    const bool also = property && (c == ':' || c == ',');
+    if (c == '%' || c == '\n' || c == '\r' || also) {
+      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    } else {
+      escaped.push_back(c);
+    }
+  }
+  return escaped;
+}
+
+std::string annotation_of(const CheckProblem& problem, const std::string& directory) {
+  const std::string file =
+      problem.file.empty() ? ""
+                           : "file=" + for_workflow_command(path_in_repository(problem.file, directory), true) + ",";
+  return "::error " + file + "line=" + problem.line + ",title=" + for_workflow_command(problem.reason, true) +
+         "::" + for_workflow_command(problem.message, false) + "\n";
+}
+
+std::string check_as_lines(const CheckReport& report, std::string_view format) {
+  std::string text = report.lint.findings.empty() ? "" : rendered_findings(report, format) + "\n";
+  for (const CheckProblem& problem : report.problems) {
+    text += format == "github" ? annotation_of(problem, report.directory) : problem.message + "\n\n";
+  }
+  return text + verdict_lines(report);
+}
+
+// ---- json
+
+std::string check_as_json(const CheckReport& report) {
+  namespace json = boost::json;
+  const auto paths = [](const std::vector<CheckedFile>& files) {
+    json::array list;
+    for (const CheckedFile& file : files) list.emplace_back(file.path);
+    return list;
+  };
+  json::array problems;
+  for (const CheckProblem& problem : report.problems) {
+    problems.push_back(json::object{{"reason", problem.reason},
+                                    {"file", problem.file},
+                                    {"line", std::stoll(problem.line)},
+                                    {"message", problem.message}});
+  }
+  json::parse_options lenient;
+  lenient.allow_invalid_utf8 = true;  // as in a file name
+  const json::value linted = json::parse(rendered_findings(report, "json"), {}, lenient);
+  return json::serialize(json::object{{"base", report.base},
+                                      {"ships", report.problems.empty()},
+                                      {"pre_deploy", paths(report.before)},
+                                      {"post_deploy", paths(report.after)},
+                                      {"no_rollback_after", report.first_irreversible},
+                                      {"problems", problems},
+                                      {"findings", linted.at("findings")},
+                                      {"strict_failures", strict_failures(report)}}) +
+         "\n";
+}
+
+// ---- markdown: all text from the repository is code, so it cannot add markup, links or mentions
+
+std::string backticks_around(std::string_view text, std::size_t least) {
+  std::string fence(least, '`');
+  while (text.contains(fence)) fence += '`';
+  return fence;
+}
+
+std::string code_span(const std::string& raw) {
+  const std::string text = legible(raw);
+  const std::string fence = backticks_around(text, 1);
+  const std::string padding = text.contains('`') ? " " : "";
+  return fence + padding + text + padding + fence;
+}
+
+std::string code_block(const std::string& raw) {
+  const std::string text =
+      shown_lines(raw.substr(0, kCommentNoteBytesMax)) + (raw.size() > kCommentNoteBytesMax ? " ..." : "");
+  const std::string fence = backticks_around(text, 3);
+  return fence + "text\n" + text + "\n" + fence + "\n\n";
+}
+
+std::string stage_section(std::string_view title, const std::vector<CheckedFile>& files) {
+  std::string text = fmt::format("**{}**\n\n", title);
+  for (const CheckedFile& file : std::span(files).first(std::min(files.size(), kCommentFilesMax))) {
+    text += "- " + code_span(file.path) + (file.summary.empty() ? "" : ": " + code_span(file.summary)) + "\n";
+  }
+  if (files.size() > kCommentFilesMax) text += fmt::format("- and {} more\n", files.size() - kCommentFilesMax);
+  return text + (files.empty() ? "Nothing.\n\n" : "\n");
+}
+
+std::string notes_section(const std::string& title, const std::vector<std::string>& notes) {
+  if (notes.empty()) return {};
+  std::string text = "**" + title + "**\n\n";
+  for (const std::string& note : std::span(notes).first(std::min(notes.size(), kCommentNotesMax)))
+    text += code_block(note);
+  if (notes.size() <= kCommentNotesMax) return text;
+  return text + fmt::format("Run `syzygy check` to see the other {}.\n\n", notes.size() - kCommentNotesMax);
+}
+
+// The most severe first, because a comment shows only a few.
+std::vector<std::string> finding_notes(const CheckReport& report) {
+  std::vector<std::string> notes;
+  for (const Severity severity : {Severity::kError, Severity::kWarning, Severity::kNote}) {
+    for (const Finding& one : report.lint.findings) {
+      if (one.severity != severity) continue;
+      notes.push_back(fmt::format("{}:{}: {}: {} [{}]\ninstead: {}", one.file, one.place.line, to_string(severity),
+                                  one.message, one.rule->id, one.safe));
+    }
+  }
+  return notes;
+}
+
+std::string comment_title(const CheckReport& report) {
+  if (!report.problems.empty()) return "This branch cannot ship in one release";
+  if (report.before.empty() && report.after.empty()) return "No new migrations since " + code_span(report.base);
+  if (strict_failures(report) > 0) return "This branch can ship in one release, but fails `--strict`";
+  return "This branch can ship in one release";
+}
+
+std::string check_as_markdown(const CheckReport& report) {
+  std::vector<std::string> problems;
+  problems.reserve(report.problems.size());
+  for (const CheckProblem& problem : report.problems) problems.push_back(problem.message);
+  const std::vector<std::string> findings = finding_notes(report);
+  std::string text =
+      "### " + comment_title(report) + "\n\n" + notes_section(counted_noun(problems.size(), "problem"), problems);
+  if (problems.empty() && !(report.before.empty() && report.after.empty())) {
+    text += stage_section("Before the deployment", report.before) +
+            stage_section("After the deployment", report.after) + "**Rollback** is possible " +
+            rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
+  }
+  text += notes_section(counted_noun(findings.size(), "lint finding"), findings);
+  text.pop_back();
+  return text;
+}
+
+}  // namespace
+
+std::size_t strict_failures(const CheckReport& report) {
+  return report.strict ? static_cast<std::size_t>(std::ranges::count_if(report.lint.findings, fails_strictly)) : 0;
+}
+
+std::string render_check(CheckReport report, std::string_view format) {
+  if (format == "json") return check_as_json(report);
+  if (format == "text") return check_as_lines(report, format);
+  for (Finding& finding : report.lint.findings) {
+    finding.file = path_in_repository(finding.file, report.directory);
+    // An annotation must not be an error in a check that passes.
+    if (format == "github" && !report.strict) finding.severity = std::min(finding.severity, Severity::kWarning);
+  }
+  return format == "github" ? check_as_lines(report, format) : check_as_markdown(report);
+}
+
+}  // namespace syzygy::cli

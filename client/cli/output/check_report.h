@@ -1,0 +1,45 @@
+// check_report.h - the result of `syzygy check`, and its output formats.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cli/lint/output.h"
+#include "migration/rules/linter.h"
+
+namespace syzygy::cli {
+
+// A reason why the branch cannot ship.
+struct CheckProblem {
+  std::string reason;
+  std::string file;  // empty: the directory as a whole
+  std::string line = "1";
+  std::string message;
+};
+
+struct CheckedFile {
+  std::string path;
+  std::string summary;  // may be empty
+};
+
+struct CheckReport {
+  std::string directory;
+  std::string base;
+  bool strict = false;
+  std::vector<CheckProblem> problems;
+  std::vector<CheckedFile> before;  // the deployment, in their order
+  std::vector<CheckedFile> after;
+  std::string first_irreversible;  // the first file that rules out a rollback; empty if none
+  LintReport lint;                 // without ignored findings, and without those that are problems
+  Presentation presentation;
+};
+
+// With --strict, the number of lock hazards and other lint errors; otherwise 0.
+std::size_t strict_failures(const CheckReport& report);
+
+// `format`: text, json, github (workflow commands) or markdown (a comment for the pull request).
+std::string render_check(CheckReport report, std::string_view format);
+
+}  // namespace syzygy::cli

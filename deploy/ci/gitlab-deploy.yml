@@ -1,0 +1,47 @@
+# GitLab CI: deploy each commit of the default branch to one region after another. Include this from .gitlab-ci.yml, and set your image, the
+# regions of your syzygy.toml, and your deployment command. Each region is an environment with the variable DATABASE_URL and the file
+# variable SYZYGY_TOKEN_FILE. Start each instance with `syzygy run -- COMMAND`, and the same SYZYGY_REGION and SYZYGY_RELEASE.
+#
+# Add an hourly pipeline schedule for the default branch. It applies the post-deploy migrations once the old release has stopped everywhere
+# and the hold has ended.
+.region:
+  image: registry.example.com/deployer:1 # an image with syzygy and your deployment tools
+  stage: deploy
+  environment: $SYZYGY_REGION
+  resource_group: $SYZYGY_REGION
+  variables:
+    SYZYGY_RELEASE: $CI_COMMIT_SHA # a scheduled run does not vote in a region that runs another release
+
+.deploy:
+  extends: .region
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
+  script:
+    - syzygy migrate --pre-deploy
+    - ./deploy "$SYZYGY_REGION" "$SYZYGY_RELEASE" # must wait until the rollout has finished
+    - syzygy migrate --post-deploy # exits 0 while the migrations wait for other regions or the hold
+
+deploy-eu:
+  extends: .deploy
+  variables: {SYZYGY_REGION: eu}
+
+deploy-us:
+  extends: .deploy
+  needs: [deploy-eu]
+  variables: {SYZYGY_REGION: us}
+
+deploy-ap:
+  extends: .deploy
+  needs: [deploy-us]
+  variables: {SYZYGY_REGION: ap}
+
+post-deploy:
+  extends: .region
+  environment: {name: $SYZYGY_REGION, action: access}
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "schedule"
+  parallel:
+    matrix:
+      - SYZYGY_REGION: [eu, us, ap]
+  script:
+    - syzygy migrate --post-deploy

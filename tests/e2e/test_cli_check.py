@@ -1,0 +1,112 @@
+"""syzygy check as the one command for a pull request: its defaults, lint's findings, --strict and the comment."""
+
+import json
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from .support.processes import BOUND, ScratchDirectory
+from .support.site import nobody
+
+DIRECTORY = "services/shop/db/migrations"
+INDEX = "CREATE INDEX users_email ON users (email);\n"
+
+
+class Check(unittest.TestCase):
+    def setUp(self):
+        scratch = ScratchDirectory("check")
+        self.addCleanup(scratch.close)
+        self.root = Path(scratch.path)
+        self.migration("0001_users", "CREATE TABLE users (id bigint PRIMARY KEY, email text, fax text);\n")
+        self.migration("0002_merged", "CREATE INDEX users_fax ON users (fax);\n")
+        self.git("init", "--initial-branch", "main")
+        self.git("add", ".")
+        self.git("commit", "-m", "base")
+        self.git("checkout", "-b", "feature")
+
+    def git(self, *words):
+        git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words]
+        subprocess.run(git, cwd=self.root, check=True, capture_output=True, timeout=BOUND)
+
+    def migration(self, name, text, directory=DIRECTORY):
+        (self.root / directory).mkdir(parents=True, exist_ok=True)
+        (self.root / directory / f"{name}.sql").write_text(text)
+
+    def check(self, *words, code=0, cwd=".", **env):
+        outside_ci = {name: value for name, value in os.environ.items() if not name.startswith(("GITHUB_", "CI_"))}
+        command = [os.environ["SYZYGY"], "check", *words]
+        done = subprocess.run(command, cwd=self.root / cwd, capture_output=True, text=True, timeout=BOUND, env={**outside_ci, **env})
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def base(self, **env):
+        return json.loads(self.check("--output", "json", **env))["base"]
+
+    def test_it_finds_the_directory_from_anywhere_or_asks(self):
+        self.migration("0003_fax", "ALTER TABLE users DROP COLUMN fax;\n")
+        (self.root / "web").mkdir()
+        for cwd in (".", "services/shop", "web", DIRECTORY):
+            with self.subTest(cwd):
+                self.assertIn("post-deploy  0003_fax.sql", self.check(cwd=cwd))
+        self.migration("0001_bills", "CREATE TABLE bills (id int);\n", "services/billing/migrations")
+        self.assertIn("syzygy check services/billing/migrations", self.check(code=2))
+
+    def test_it_finds_the_base(self):
+        self.assertEqual(self.base(), "main")
+        for branch in ("develop", "release"):
+            self.git("update-ref", f"refs/remotes/origin/{branch}", "main")
+        self.git("symbolic-ref", "refs/remotes/origin/HEAD", "refs/remotes/origin/develop")
+        self.assertEqual(self.base(), "origin/develop")
+        self.assertEqual(self.base(GITHUB_BASE_REF="release"), "origin/release")
+        self.assertEqual(self.base(CI_MERGE_REQUEST_DIFF_BASE_SHA="HEAD"), "HEAD")
+        self.git("symbolic-ref", "--delete", "refs/remotes/origin/HEAD")
+        self.git("branch", "--delete", "main")
+        self.assertIn("--base", self.check(code=2))
+
+    def test_a_lock_hazard_in_a_new_file_is_shown_and_fails_only_strictly(self):
+        self.migration("0003_index", INDEX)
+        shown = self.check()
+        self.assertIn("0003_index.sql:1:1: error:", shown)
+        self.assertNotIn("0002_merged", shown)
+        self.assertEqual([one["rule"] for one in json.loads(self.check("--output", "json"))["findings"]], ["create-index"])
+        self.assertIn(f"::warning file={DIRECTORY}/0003_index.sql", self.check("--output", "github"))
+        self.assertIn(f"::error file={DIRECTORY}/0003_index.sql", self.check("--strict", "--output", "github", code=1))
+        self.migration("0003_index", "-- syzygy:ignore create-index because the table is tiny\n" + INDEX)
+        self.assertNotIn("create-index", self.check("--strict"))
+
+    def test_a_break_fails_and_is_reported_once(self):
+        self.migration("0003_rename", "ALTER TABLE users RENAME COLUMN email TO mail;\n")
+        report = json.loads(self.check("--strict", "--output", "json", code=65))
+        self.assertEqual((len(report["problems"]), report["findings"]), (1, []))
+        self.assertRegex(self.check("--output", "markdown", code=65), r"(?s)\A### This branch cannot ship.*```text\n.*syzygy split")
+
+    def test_only_the_command_line_names_a_database(self):
+        url = f"postgresql://app@{nobody()}/shop"
+        (self.root / "syzygy.toml").write_text(f'database = "{url}"\n')
+        self.migration("0003_index", INDEX)
+        self.check(SYZYGY_DATABASE=url, DATABASE_URL=url)
+        self.assertIn("cannot read the database catalog", self.check("--database", url, code=2))
+
+    def test_the_comment_has_both_stages_and_the_rollback_window(self):
+        self.migration("0003_phone", "ALTER TABLE users ADD COLUMN phone text;\n")
+        self.migration("0004_fax", "ALTER TABLE users DROP COLUMN fax;\n")
+        self.assertEqual(
+            [line for line in self.check("--output", "markdown").splitlines() if line][:6],
+            [
+                "### This branch can ship in one release",
+                "**Before the deployment**",
+                f"- `{DIRECTORY}/0003_phone.sql`: `add users.phone`",
+                "**After the deployment**",
+                f"- `{DIRECTORY}/0004_fax.sql`: `drop users.fax`",
+                f"**Rollback** is possible until `{DIRECTORY}/0004_fax.sql` is applied, which breaks the previous release.",
+            ],
+        )
+
+    def test_names_in_the_comment_stay_text(self):
+        self.migration("0003_odd", 'ALTER TABLE users ADD COLUMN "` @team <b>" text;\n')
+        self.assertIn(": `` add users.` @team <b> ``\n", self.check("--output", "markdown"))
+
+
+if __name__ == "__main__":
+    unittest.main()
