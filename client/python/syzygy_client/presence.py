@@ -1,10 +1,11 @@
-"""Which release of the application runs here, told to the daemon: the release gate keeps what old code does not survive until none is left.
+"""Reports the running release to the daemon, so that the release gate can hold post-deploy migrations until old code has stopped.
 
-All processes of one release on one machine (in one container) are **one instance**: while any of them lives, that code runs, and a single
-worker that is killed or replaced is no news. They find each other by a file that each of them keeps locked, so that the kernel says who lives,
-whatever a process dies of. One of them tells, the next one takes over, the last one says the end; where it could not, the next start does.
+All processes of one release on one machine or in one container count as one instance, which runs as long as any of them does. They share a file
+that each keeps locked, so the kernel knows which are alive, however a process ends. One process reports at a time, and the last one to exit reports
+the shutdown. If it cannot, the next instance to start in the same place does.
 
-Nothing here is the application's trouble: a thread of its own does it, and what fails is logged once. Without Django; :mod:`.serving` begins it.
+Reports are sent by a background thread. A failure is logged once and never reaches the application. This module does not import Django;
+:mod:`.serving` starts it.
 """
 
 import atexit
@@ -35,30 +36,30 @@ except ImportError:  # Windows: each process is an instance of its own
 
 log = logging.getLogger("syzygy_client")
 
-ATTEND_SECONDS = 20.0  # where the daemon does not say how often
-ASK_SECONDS = 5.0  # that a daemon may take
-PAUSE_SECONDS = (1.0, 20.0)  # first and longest one between tries
-REFUSED_SECONDS = 60.0  # after what no waiting heals
-END_SECONDS = 1.0  # that the end of a process may take for it
-FORK_SECONDS = 0.2  # that a fork may
-DOOR_SECONDS = 5.0  # for others to pass the door
-FAR_SECONDS = 600.0  # a promise beyond it was made by another clock
+ATTEND_SECONDS = 20.0  # between reports, unless the daemon sets the interval
+ASK_SECONDS = 5.0  # the timeout of a report
+PAUSE_SECONDS = (1.0, 20.0)  # the first and the longest delay between attempts
+REFUSED_SECONDS = 60.0  # the delay after an error that is not transient
+END_SECONDS = 1.0  # the longest that reporting may delay an exit
+FORK_SECONDS = 0.2  # the longest that it may delay a fork
+DOOR_SECONDS = 5.0  # the timeout for the lock that serialises starting processes
+FAR_SECONDS = 600.0  # a promise further ahead than this predates a change of the clock
 
 
 class Place:
-    """Where the processes of one instance meet: its file is named after it, holds its release, and is locked by each that lives. The file's time
-    is a promise: until then one of them tells. Raises OSError where the directory cannot be used."""
+    """The file that the processes of one instance share. It is named after the instance, contains the release, and is locked by each live
+    process. Its modification time is a promise that one process reports until then. Raises OSError if the directory cannot be used."""
 
     def __init__(self, path: str, release: str, ours_only: bool) -> None:
         self._directory, self._name = os.path.split(path)
         self._release, self._ours_only = release.encode(), ours_only
         self._handle = -1
         self._promise = 0  # the last that this process made
-        self.gone: List[str] = []  # instances that ran here and ended without a word
+        self.gone: List[str] = []  # earlier instances that did not report their shutdown
         self.instance = ""
 
     def enter(self) -> None:
-        """Joins those of this release, or is the first."""
+        """Joins the running instance of this release, or creates one."""
         with self._door():
             for name in os.listdir(self._directory or "."):
                 if name.startswith(self._name) and re.fullmatch("[0-9a-f]{32}", name[len(self._name) :]):
@@ -74,7 +75,7 @@ class Place:
         """Seconds for which this process can rely on another one."""
         try:
             promise = os.stat(self._path(self.instance)).st_mtime_ns
-        except OSError:  # somebody cleaned up: then each tells for itself, which is the same to the daemon
+        except OSError:  # the file was removed, so each process reports, under the same instance ID
             return 0.0
         left = promise / 1e9 - time.time()
         return left if promise != self._promise and left < FAR_SECONDS else 0.0
@@ -88,7 +89,7 @@ class Place:
             pass
 
     def forked(self) -> None:
-        """In the child: it lives here, too, since a lock is inherited; what its parent promised it did not."""
+        """Call in the child, which inherits the lock but not the parent's promise."""
         self._promise = 0
 
     def forget(self, gone: str) -> None:
@@ -96,14 +97,14 @@ class Place:
         self._remove(gone)
 
     def leave(self, patience: float) -> bool:
-        """This process lives here no longer. True: nor does any other, and none can come before :meth:`close`."""
+        """Releases this process's lock. Returns True if it was the last process; no other can then join before :meth:`close`."""
         path, until = self._path(self.instance), time.monotonic() + patience
         try:
             if os.path.samestat(
                 os.fstat(self._handle), os.stat(path)
-            ):  # else another has got its number: daemons close what they do not know
+            ):  # otherwise the descriptor was reused: a process that daemonises closes all of them
                 os.close(self._handle)
-            self._handle = self._open(self.instance)  # a lock is shared with children, and only anew is it asked for against theirs
+            self._handle = self._open(self.instance)  # children share the old descriptor's lock, so only a new one conflicts with it
         except OSError:
             self._handle = -1
             return False
@@ -129,11 +130,11 @@ class Place:
         elif not self.instance and os.read(handle, 1024) == self._release and _lock(handle, shared=True) and os.fstat(handle).st_nlink:
             self.instance, self._handle = instance, handle
             return
-        os.close(handle)  # and with it what was locked
+        os.close(handle)  # releases the lock
 
     @contextmanager
     def _door(self) -> Iterator[None]:
-        """One at a time, or two who come together would be two instances."""
+        """Serialises starting processes, which could otherwise create two instances."""
         handle = self._open("door", os.O_CREAT)
         try:
             until = time.monotonic() + DOOR_SECONDS
@@ -171,7 +172,7 @@ def _lock(handle: int, shared: bool) -> bool:
 
 
 class Presence:
-    """This process's part in it. :meth:`start`, :meth:`pause` and :meth:`leave` are the main thread's, the rest is the other one's."""
+    """The reporting of one process. The public methods run on the main thread, and the others on the reporting thread."""
 
     def __init__(self, rounds: RoundSettings) -> None:
         self._rounds, self._targets = rounds, rounds.attended()
@@ -184,7 +185,7 @@ class Presence:
         self._pause = PAUSE_SECONDS[0]
         self._silent_since: Optional[float] = None
         self._complained = False
-        self._forks = False  # this process has children that may live here
+        self._forks = False  # this process may have children in the same instance
         self._told = ""
         self._left = False
 
@@ -193,23 +194,23 @@ class Presence:
         self._thread = threading.Thread(target=self._run, args=(self._stop,), name="syzygy presence", daemon=True)
         try:
             self._thread.start()
-        except RuntimeError:  # the interpreter is about to end, or the machine has no room for a thread
+        except RuntimeError:  # the interpreter is shutting down, or the thread limit is reached
             self._thread = None
 
     def pause(self, patience: float) -> bool:
-        """False: it is in the middle of a request that takes longer."""
+        """Stops the reporting thread. Returns False if it is still in a request after `patience` seconds."""
         thread = self._thread
         if thread is None or thread is threading.current_thread():
             return True
         self._stop.set()
         thread.join(patience)
         if thread.is_alive():
-            self._daemon = None  # is that thread's now
+            self._daemon = None  # that thread still uses the connection
             return False
         return True
 
     def before_fork(self) -> None:
-        """No thread, no lock that it may hold for ever in the child."""
+        """Stops the thread, because a lock that it holds would never be released in the child."""
         self.pause(FORK_SECONDS)
 
     def after_fork_in_parent(self) -> None:
@@ -222,13 +223,13 @@ class Presence:
             self._daemon.close()
         if self._place is not None:
             self._place.forked()
-        elif self._instance:  # without a place nobody would miss this child, and its parent stands for it
+        elif self._instance:  # without a shared file, the parent reports for its children
             self._instance = ""
             return
         self.start()
 
     def leave(self) -> None:
-        """At the end of the process; what takes too long is left to the next one here."""
+        """Call at exit. If the shutdown cannot be reported in time, the next instance in this place reports it."""
         if self._left:
             return
         self._left = True
@@ -237,7 +238,7 @@ class Presence:
         others_end_silently = self._forks or _uwsgi_stops()
         if not self._instance or (place is not None and not place.leave(END_SECONDS if others_end_silently else 0.0)):
             return
-        told = idle and self._silent_since is None  # it may never have asked: another one told, and ended before it
+        told = idle and self._silent_since is None  # also if this process has never reported, because another one did
         if told:
             try:
                 self._attend(END_SECONDS, ended=True)
@@ -248,20 +249,20 @@ class Presence:
         if self._daemon is not None:
             self._daemon.close()
 
-    # ---- the other thread
+    # ---- the reporting thread
 
     def _run(self, stop: threading.Event) -> None:
         while not stop.wait(max(self._due - time.monotonic(), 0.0)):
             try:
                 wait = self._turn()
-            except Exception as error:  # ours, never the application's
+            except Exception as error:  # must not reach the application
                 self._complain(f"{type(error).__name__}: {error}")
                 wait = REFUSED_SECONDS
             if not stop.is_set():
                 self._due = time.monotonic() + wait
 
     def _turn(self) -> float:
-        """Tells, unless another process does. Seconds until the next time."""
+        """Reports, unless another process does. Returns the seconds until the next turn."""
         if not self._instance:
             self._enter()
         place = self._place
@@ -274,7 +275,7 @@ class Presence:
         if place is not None:
             place.promise(ASK_SECONDS * len(self._targets))
         try:
-            wait = self._attend(ASK_SECONDS)  # to the moment: the daemon has some instances come together, which costs it the least
+            wait = self._attend(ASK_SECONDS)  # no jitter: the daemon aligns reports so that it can batch its writes
         except Trouble as trouble:
             since = self._silent_since = self._silent_since or time.monotonic()
             if time.monotonic() - since >= self._rounds.link.connect_timeout:
@@ -312,7 +313,7 @@ class Presence:
         self._instance = uuid.uuid4().hex
 
     def _find_place(self) -> Place:
-        """Of this party and these targets. The directory for temporary files may be seen from other machines, and by other users."""
+        """The path depends on the party and the targets. The temporary directory may be shared with other machines and users."""
         about, path = [self._rounds.link.party or "", *self._targets], self._rounds.instance_file
         if not path:
             path = os.path.join(tempfile.gettempdir(), f"syzygy-{os.geteuid()}")
@@ -321,7 +322,7 @@ class Presence:
         return Place(f"{path}-{key}-", self._rounds.release, ours_only=not self._rounds.instance_file)
 
     def _attend(self, patience: float, ended: bool = False) -> float:
-        """Tells each target. How soon to tell again."""
+        """Reports to each target. Returns the seconds until the next report."""
         if self._daemon is None:
             self._daemon = Daemon(self._rounds.link, about="about a presence", keeps=True)
         daemon, place = self._daemon, self._place
@@ -345,7 +346,7 @@ class Presence:
 
     def _hear(self, target: str, answer: Message) -> None:
         notice = printable(str(answer.get("notice") or ""))
-        if notice and notice != self._told:  # to hold back, or that the schema is newer than this release
+        if notice and notice != self._told:  # for example, that the schema is newer than this release
             self._told = notice
             log.warning("%s: %s", target, notice)
 
@@ -363,13 +364,13 @@ _presence: Optional[Presence] = None
 
 
 def begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
-    """From now until its end this process, and each that it forks, is an instance of its release. A second call changes nothing."""
+    """Reports this process and its forked children as an instance of the release, until they exit. A second call has no effect."""
     if _presence is None and not _left_to_workers(lambda: _begin(rounds)):
         _begin(rounds)
 
 
 def _leave_with_uvicorn(leave: Callable[[], None]) -> None:
-    """When it has shut down after SIGTERM it raises that signal again, and dies of it without ``atexit``."""
+    """After a graceful shutdown, uvicorn raises SIGTERM again, so ``atexit`` handlers do not run."""
     server: Any = getattr(sys.modules.get("uvicorn.server"), "Server", None)
     shutdown = getattr(server, "shutdown", None)
     if shutdown is None:
@@ -384,17 +385,17 @@ def _leave_with_uvicorn(leave: Callable[[], None]) -> None:
 
 
 def _uwsgi_stops() -> bool:
-    """uWSGI ends all its workers from within the handler of a signal, which is blocked meanwhile; one that is merely replaced ends outside of it.
-    Those in a request then run no ``atexit``, and nor does the master: an idle one has to see them out."""
+    """Whether the whole server is stopping: its workers then exit inside a signal handler, where the signal is blocked. Busy workers and the
+    master run no ``atexit`` handlers, so an idle worker has to wait for them and report the shutdown."""
     if not hasattr(sys.modules.get("uwsgi"), "worker_id"):
         return False
     return not {signal.SIGINT, signal.SIGTERM}.isdisjoint(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
 
 
 def _left_to_workers(start: Callable[[], None]) -> bool:
-    """uWSGI forks without Python's hooks: its workers would inherit a thread that does not run, and locks that nobody opens. So each of them
-    starts by itself, and the master is no instance."""
-    uwsgi: Any = sys.modules.get("uwsgi")  # it has this module inside of that server
+    """uWSGI forks without running Python's fork hooks, so its workers would inherit a dead thread and held locks. Each worker therefore
+    starts its own reporting, and the master does not report."""
+    uwsgi: Any = sys.modules.get("uwsgi")  # exists only inside that server
     if not hasattr(uwsgi, "worker_id"):
         return False
     options = {key.decode() if isinstance(key, bytes) else key for key in uwsgi.opt}
