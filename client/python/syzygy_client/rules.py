@@ -1,7 +1,7 @@
-"""What one process of a round does next, and what it says of it: pure decisions over the daemon's view of a target.
+"""The next move, the status line and the exit code of a process in a round, as pure functions of the daemon's view of a target.
 
-As next_move.cpp, messages.cpp and exit_codes.cpp are for the ``syzygy`` command; src/round/PROTOCOL.md has the words. A view that comes twice,
-or that says nothing new, gives the same move: what was dealt with already is part of :class:`Self`.
+They match next_move.cpp, messages.cpp and exit_codes.cpp of the ``syzygy`` command; src/round/PROTOCOL.md defines the terms. A repeated view
+gives the same move, because :class:`Self` records what has been handled.
 """
 
 from dataclasses import dataclass, replace
@@ -13,7 +13,7 @@ from .plan import Plan
 GATHERING, ELECTED, APPLYING, RECOVERING = "GATHERING", "ELECTED", "APPLYING", "RECOVERING"
 SUCCEEDED, FAILED, INDETERMINATE = "SUCCEEDED", "FAILED", "INDETERMINATE"
 EXPIRED, DISSOLVED, SUPERSEDED = "EXPIRED", "DISSOLVED", "SUPERSEDED"
-IN_HAND = (ELECTED, APPLYING, RECOVERING)  # somebody is elected, or has to be
+IN_HAND = (ELECTED, APPLYING, RECOVERING)  # the round has an applier, or needs one
 
 EXIT_USAGE, EXIT_DATABASE, EXIT_DAEMON, EXIT_FAILED, EXIT_NO_QUORUM, EXIT_DISAGREE = 2, 66, 69, 80, 81, 82
 EXIT_SEVERED, EXIT_INDETERMINATE, EXIT_ELSEWHERE, EXIT_GATE = 83, 84, 85, 86
@@ -34,11 +34,11 @@ def find_round(view: Message, round_id: str) -> Optional[Message]:
 
 @dataclass
 class Self:
-    """What an incarnation knows of its own part."""
+    """An incarnation's own state."""
 
     incarnation: str
     round: str = ""  # that it waits for
-    settling: bool = False  # it has nothing pending itself, and only came to look after `round`
+    settling: bool = False  # it has nothing pending, and joined only to settle `round`
     dealt: int = 0  # the highest token that it was told to claim with
     running: int = 0  # not 0: it claims or runs under this token now, and has not reported
     running_round: str = ""
@@ -69,13 +69,13 @@ class Rejoin:
 
 @dataclass(frozen=True)
 class Stop:
-    """It runs under a token that is worth nothing any more, or its round was severed."""
+    """Its token is no longer valid, or its round was aborted."""
 
     why: str
 
 
 def next_move(view: Message, me: Self) -> object:
-    """A Claim, Finish, Rejoin or Stop; None: nothing to do but to wait."""
+    """A Claim, Finish, Rejoin or Stop; None to keep waiting."""
     if me.running:
         return _end_of_run(view, me)
     for one in view.get("rounds", []):
@@ -89,14 +89,14 @@ def next_move(view: Message, me: Self) -> object:
         return Rejoin()
     state = state_of(own)
     if state in (SUCCEEDED, FAILED, DISSOLVED):
-        # What became of somebody else's round is not the outcome of one who had nothing pending.
+        # A process that only settled the round does not share its outcome.
         return Rejoin() if me.settling else Finish(me.round, state)
     if state == INDETERMINATE:
         return Finish(me.round, state)
     if state in (EXPIRED, SUPERSEDED):
         return Rejoin()
     if state == GATHERING:
-        for other in view.get("rounds", []):  # it would wait for an operator: who joins now is told so at once, too
+        for other in view.get("rounds", []):  # such a round needs an operator, so waiting is pointless
             if state_of(other) == INDETERMINATE:
                 return Finish(str(other["id"]), INDETERMINATE)
     if state == GATHERING or state in IN_HAND:
@@ -124,13 +124,16 @@ def offered_prefix(view: Message, round_id: str) -> Optional[Plan]:
     return replace(plan, steps=plan.steps[:length]) if state_of(one) == SUPERSEDED and 0 < length < len(plan.steps) else None
 
 
+def has_quorum(round_: Message) -> bool:
+    return number(round_, "present") >= number(round_.get("quorum") or {}, "parties") and not round_.get("missing")
+
+
 def knows_no_votes(view: Message, me: Self) -> bool:
-    """It would have this process wait for others though it voted: a daemon that took no notice of the vote."""
+    """Whether the daemon ignored this process's vote, and makes it wait for the other parties."""
     own = find_round(view, me.round)
     if own is None or state_of(own) != GATHERING:
         return False
-    complete = number(own, "present") >= number(own.get("quorum") or {}, "parties") and not own.get("missing")
-    return not complete and not any(m.get("incarnation") == me.incarnation and m.get("voteUntil") for m in own.get("members", []))
+    return not has_quorum(own) and not any(m.get("incarnation") == me.incarnation and m.get("voteUntil") for m in own.get("members", []))
 
 
 def is_newer(known: Optional[Message], view: Message) -> bool:
@@ -140,8 +143,8 @@ def is_newer(known: Optional[Message], view: Message) -> bool:
 
 
 def hints_at_change(before: Message, view: Message, round_id: str) -> bool:
-    """While its round gathers: may what is pending have changed? Somebody came who knows one of its steps already, parties disagree, a
-    round was superseded, or one succeeded that shares a step."""
+    """Whether the pending migrations may have changed: a party has already applied one of the steps, parties disagree, a round was
+    superseded, or a round with a shared step succeeded."""
     own = find_round(view, round_id)
     if own is None:
         return False
@@ -161,7 +164,7 @@ def _step_ids(round_: Message) -> "set[str]":
     return {str(step.get("id")) for step in (round_.get("plan") or {}).get("steps", [])}
 
 
-# ---- in words
+# ---- messages
 
 
 def round_line(view: Message, one: Message) -> str:
@@ -250,7 +253,7 @@ def _step(one: Message) -> str:
 
 
 def deadline(view: Optional[Message], round_id: str, reached: bool) -> int:
-    """The exit code of one whose time to wait is over: what it waited for decides."""
+    """The exit code after a timeout, which depends on what the process was waiting for."""
     if view is None:
         return EXIT_DAEMON
     own = find_round(view, round_id)
@@ -264,7 +267,7 @@ def deadline(view: Optional[Message], round_id: str, reached: bool) -> int:
     if state_of(own) != GATHERING:
         return EXIT_ELSEWHERE
     shut = (own.get("gate") or {}).get("shut")  # a prefix that has its quorum may be all that is waiting at the gate
-    if not shut and (number(own, "present") < number(own.get("quorum") or {}, "parties") or own.get("missing")):
+    if not shut and not has_quorum(own):
         return EXIT_DISAGREE if own.get("diverged") else EXIT_NO_QUORUM
     if any(state in (*IN_HAND, INDETERMINATE) for state in states):
         return EXIT_ELSEWHERE
@@ -273,7 +276,7 @@ def deadline(view: Optional[Message], round_id: str, reached: bool) -> int:
 
 
 def finished(view: Message, finish: Finish, target: str, why_dissolved: str = "") -> Tuple[int, str]:
-    """Exit code and words of an outcome."""
+    """The exit code and the message of an outcome."""
     one = find_round(view, finish.round) or {}
     if finish.state == SUCCEEDED:
         return 0, outcome_line(one)
@@ -285,13 +288,13 @@ def finished(view: Message, finish: Finish, target: str, why_dissolved: str = ""
 
 
 class Memory:
-    """What this process saw of the target last: by this a daemon finds out that its store went back in time."""
+    """The latest view of the target that this process saw. It lets a daemon detect that its store was restored."""
 
     def __init__(self) -> None:
         self._seen: Optional[Message] = None
         self._latest: Optional[Message] = None
         self._round = ""
-        self._applier: Dict[str, Any] = {}  # the last that it saw run its round
+        self._applier: Dict[str, Any] = {}  # the last known applier of its round
         self._applier_of = ""
 
     def see(self, view: Message, round_id: str) -> None:
@@ -299,14 +302,14 @@ class Memory:
         own = find_round(view, self._round)
         if own is not None and own.get("applier"):
             self._applier, self._applier_of = own["applier"], self._round
-        # Another life of the store replaces what was seen only once it has taken that: till then it has to be told.
+        # A view from another epoch replaces this one only after the daemon has resynchronised with it.
         another = self._seen is not None and self._seen.get("epoch") != view.get("epoch")
         if another and (view.get("resync") or number(view, "token") < number(self._seen or {}, "token")):
             return
         self._seen = view
 
     def tell(self, with_round: bool) -> Optional[Message]:
-        """The round is long, and left out of a renewal while nothing is wrong."""
+        """The round is large, so a renewal omits it unless the daemon has to resynchronise."""
         if self._seen is None:
             return None
         out: Message = {

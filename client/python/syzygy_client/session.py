@@ -1,9 +1,8 @@
-"""One process's part in a round, from reading what is pending to knowing the outcome: the protocol over HTTP.
+"""The HTTP client of the round protocol for one process, from reading the pending migrations to learning the outcome.
 
-The main thread drives it: :meth:`Session.next` gives an election or the end, and what is elected claims the target, then
-:meth:`~Session.confirm`, runs, and :meth:`~Session.report` or :meth:`~Session.leave`. One thread of its own keeps the lease, also while
-migrations run, tells their progress, and hears when the run must end. Whatever the daemon does, every wait ends by the timeout; that bounds
-waiting, never a run.
+The main thread drives it: :meth:`Session.next` returns an election or the outcome. An elected process claims the target, calls
+:meth:`~Session.confirm`, runs the migrations, and calls :meth:`~Session.report` or :meth:`~Session.leave`. A background thread renews the
+lease, reports progress, and interrupts a run that must stop. The timeout bounds every wait, but never a run.
 """
 
 import random
@@ -21,11 +20,11 @@ from .join_fields import JoinFields
 from .plan import Plan
 from .progress import UNTYPED_FIELDS, Progress
 
-REREAD_SECONDS = 30.0  # how often a waiting process looks whether its plan is still what is pending
-WATCH_SECONDS = 5.0  # that one request waits for news
+REREAD_SECONDS = 30.0  # how often a waiting process checks that its plan is still current
+WATCH_SECONDS = 5.0  # the longest that one request waits for a change
 LEAVE_SECONDS = 2.0
-REPORT_SECONDS = 600.0  # for a report over an outage of the daemon
-HURRIED_SECONDS = 10.0  # the same once this process was told to stop
+REPORT_SECONDS = 600.0  # how long a report is retried while the daemon is unreachable
+HURRIED_SECONDS = 10.0  # the same after a signal
 QUIET_SECONDS = 60.0  # CI systems kill silent jobs
 ASK_AGAIN_SECONDS = 1.0  # while the release gate waits for the sidecars
 REJOIN_SECONDS = 10.0  # for the join with a prefix, and for the one with the rest, even after the timeout
@@ -38,7 +37,7 @@ VOTES_UNKNOWN = (
 if hasattr(time, "CLOCK_BOOTTIME"):
 
     def now() -> float:
-        """Counts suspend: a lease goes on while this machine sleeps."""
+        """Includes time in suspend, during which a lease keeps expiring."""
         return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 else:
@@ -47,7 +46,7 @@ else:
 
 @dataclass(frozen=True)
 class Pending:
-    """What was read in the target in one snapshot. No plan: nothing is pending."""
+    """One snapshot of the target. `plan` is None if nothing is pending."""
 
     plan: Optional[Plan]
     binding: Message
@@ -68,7 +67,7 @@ class Elected:
 
 @dataclass(frozen=True)
 class Applied:
-    """The end, and a good one. `by_this_process`: it has applied them itself. `voted`: nothing is applied yet, and nobody needs to wait."""
+    """A successful end. With `voted`, nothing is applied yet, and this process need not wait."""
 
     text: str
     by_this_process: bool = False
@@ -85,9 +84,9 @@ class RunRevoked(Exception):
 
 
 class Session:
-    """`about` is what a join tells of this process. `read_pending`, `changed` (is that no longer what is pending?) and `joined` (the daemon has
-    accepted the target's name for this database) run on the caller's thread; `say` and `warn` take a line for people; `interrupt` ends
-    what the main thread runs, and may be called by another thread."""
+    """`about` holds further fields of the join request. `read_pending`, `changed` (whether the pending migrations have changed) and `joined`
+    (the daemon has accepted the target's name for this database) run on the caller's thread. `say` and `warn` print a line. `interrupt` stops
+    the main thread's work, and may be called by another thread."""
 
     def __init__(
         self,
@@ -115,8 +114,9 @@ class Session:
         self._reread_at = 0.0
         self._told, self._told_at = "", 0.0
         self._acknowledge = 0
-        self._at_odds = ""  # the last that was heard of another plan: who held it may have left since
-        self._looked = False  # after a success, and steps were missing here
+        self._at_odds = ""  # the last status that showed a different plan, whose party may have left since
+        self._at_gate = ""  # the status when the quorum was last complete, if the gate was closed: parties may have timed out since
+        self._looked = False  # the round succeeded, but this database lacks its steps
         self._joined = False
         self._fields = JoinFields()
         self.prefix: Optional[Plan] = None  # set while this process takes part with only these first steps of what is pending
@@ -148,7 +148,7 @@ class Session:
     def next(self) -> "Elected | Applied":
         """Waits for an election or the outcome. Raises :class:`~.errors.RoundEnded` with the exit code of every other end."""
         with self._lock:
-            self.me.running = 0  # whoever asks runs nothing, also where it was cut off before it could report
+            self.me.running = 0  # the caller runs nothing now, even if it was interrupted before it could report
         while True:
             if not self._member:
                 over = self._join()
@@ -194,6 +194,7 @@ class Session:
         assert self.prefix is not None
         self._say(f"the migrations up to {self.prefix.steps[-1].id} are applied; the later ones are still pending")
         self.prefix, self._prefix_changed, self._late_prefixes, self._at_odds = None, True, 0, ""
+        self._at_gate = ""
         self._member = False
 
     def _join(self) -> Optional[Applied]:
@@ -251,7 +252,7 @@ class Session:
         return body
 
     def _visit(self, pending: Pending) -> Optional[Applied]:
-        """Nothing pending is answered at once, whether or not a daemon hears of it; only a round that lost its applier is looked after."""
+        """With nothing pending, returns at once, even without a daemon. It stays only to settle a round that lost its applier."""
         sent_at = now()
         try:
             answer = self._fields.send(
@@ -273,7 +274,7 @@ class Session:
             if self._member:
                 self._set_lease(sent_at, answer)
         notice = printable(str(answer.get("notice") or ""))
-        notice = "" if notice.startswith("voted: ") else notice.split("; voted: ")[0]  # who voted is told by the round itself
+        notice = "" if notice.startswith("voted: ") else notice.split("; voted: ")[0]  # the status line names the voters
         if verdict == "VERDICT_DONE" and not round_id:
             return Applied(f"nothing to do: {notice or 'a later vote has replaced this one'}", voted=True)
         if notice:
@@ -304,7 +305,7 @@ class Session:
         return self._finish(view, rules.Finish(round_id, state))
 
     def join_again(self, after: Applied) -> None:
-        """That success is not this database's: it was restored or made anew since. What this process remembers names that round."""
+        """For a success that this database lacks, because it was restored or recreated since."""
         if now() >= self._deadline:
             raise RoundEnded(
                 f"{after.text}, but this database lacks the migrations, and the daemon has not opened a new round. Check that every cluster uses the same database, then rerun this command",
@@ -335,7 +336,7 @@ class Session:
         return Applied(text, by_this_process=self.me.dealt != 0 and rules.number(outcome, "token") == self.me.dealt)
 
     def _why_dissolved(self, finish: rules.Finish) -> str:
-        """Only the event tells."""
+        """The reason is only in the event log."""
         if finish.state != rules.DISSOLVED:
             return ""
         after = max(rules.number(self._view or {}, "revision") - 100, 0)
@@ -353,6 +354,8 @@ class Session:
         text = f"timed out after {self._timeout:g} s" + (f": {rules.round_line(view or {}, one)}" if one else "")
         if code == rules.EXIT_NO_QUORUM and self._at_odds:
             code, text = rules.EXIT_DISAGREE, f"{text}; before that: {self._at_odds}"
+        if code == rules.EXIT_NO_QUORUM and self._at_gate:
+            code, text = rules.EXIT_GATE, f"{text}; before that: {self._at_gate}"
         if code == rules.EXIT_INDETERMINATE:
             text += (
                 f": a round of this target is INDETERMINATE and must be resolved by an operator; see syzygy status --target {self._target}"
@@ -368,7 +371,7 @@ class Session:
         return not self.me.settling and rules.state_of(rules.find_round(view, self.me.round) or {}) == rules.GATHERING
 
     def _watch(self, view: Message) -> None:
-        """Waits for news, for as long as nothing else is due."""
+        """Waits for a change of the target, or until something else is due."""
         wait = max(min(WATCH_SECONDS, self._deadline - now(), self._reread_at - now() if self._gathers(view) else WATCH_SECONDS), 0.05)
         query = f"?revision={rules.number(view, 'revision')}&epoch={quote(str(view.get('epoch', '')), safe='')}&wait={int(wait * 1000)}ms"
         try:
@@ -390,16 +393,18 @@ class Session:
         line = rules.round_line(view, one)
         if one.get("diverged"):
             self._at_odds = line
+        if rules.has_quorum(one):
+            self._at_gate = line if rules.deadline(view, self.me.round, True) == rules.EXIT_GATE else ""
         if view.get("resync"):
             line = f"the daemon's store was restored or reset ({printable(view['resync'].get('why', ''))}); waiting while it resynchronises"
         if line != self._told or now() - self._told_at >= QUIET_SECONDS:
             self._told, self._told_at = line, now()
             self._say(line)
 
-    # ---- what the applier says
+    # ---- the applier's requests
 
     def confirm(self, **found: object) -> Optional[int]:
-        """Answers the election. The first step to apply; None: apply nothing, and go on with :meth:`next`."""
+        """Answers the election. Returns the first step to apply, or None to apply nothing and continue with :meth:`next`."""
         sent_at = now()
         body = {"request": self._request(), "roundId": self.me.running_round, "token": str(self.me.running), **found}
         try:
@@ -452,13 +457,13 @@ class Session:
         return GateClosed(notice or "the release gate has closed")
 
     def progress(self, index: int, count: int, step: str, progress: Progress) -> None:
-        """Never blocks: the newest word is told by the other thread."""
+        """Never blocks: the background thread sends the latest value."""
         with self._lock:
             self._progress = {"stepIndex": index, "stepCount": count, "stepId": step, **progress.to_json()}
             self._lock.notify_all()
 
     def report(self, result: str, **more: object) -> None:
-        """How the run ended, over any outage. Raises :class:`~.errors.Unavailable` where nobody could be told."""
+        """Reports the run's result, and retries during an outage. Raises :class:`~.errors.Unavailable` if no daemon answers."""
         body = {
             "request": self._request(),
             "roundId": self.me.running_round,
@@ -478,7 +483,7 @@ class Session:
             self._merge(answer.get("target") or {})
 
     def leave(self, reason: str, **run: object) -> None:
-        """Goes now, if a daemon hears it within two seconds; else the lease has to run out. Of an applier: what its stopped run left."""
+        """Leaves the round. If no daemon answers in time, the lease expires instead. `run` describes an applier's stopped run."""
         with self._lock:
             token, self.me.running, self._member = self.me.running, 0, False
         body = {"request": self._request(), "reason": reason, "token": str(token), **run}
@@ -488,7 +493,7 @@ class Session:
             self._warn(f"could not leave the round, so the other parties wait for the lease to expire: {error}")
 
     def close(self) -> None:
-        """Acknowledges a failure that was told, leaves what it still waits for, and ends the thread."""
+        """Acknowledges a reported failure or leaves the round, and stops the background thread."""
         if self._acknowledge:
             body = {
                 "request": self._request(),
@@ -500,7 +505,7 @@ class Session:
             try:
                 self._daemon.ask(f"{self._base}/leave", body, patience=LEAVE_SECONDS)
             except (Trouble, SyzygyError):
-                pass  # then it is told once more, which is safe
+                pass  # the next run then reports the failure again, which is safe
         elif self._member:
             self.leave("stopped waiting")
         with self._lock:
@@ -536,7 +541,7 @@ class Session:
         self._renew_at = sent_at + (seconds(answer.get("renewAfter")) or self._lease / 3)
         self._lock.notify_all()
 
-    # ---- the other thread
+    # ---- the background thread
 
     def _keep(self) -> None:
         pause = BACKOFF_SECONDS[0]
@@ -605,7 +610,7 @@ class Session:
 
 
 def seconds(duration: object) -> float:
-    """Of the JSON form of a duration: "3.5s"."""
+    """Parses the JSON form of a duration, such as "3.5s"."""
     try:
         return float(str(duration or "0s").rstrip("s"))
     except ValueError:
