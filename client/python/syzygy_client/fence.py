@@ -1,14 +1,15 @@
 """The fence in the target, for migrations that Django runs on its own connection.
 
-Whoever holds a stale token changes nothing: a migration in a transaction begins by locking the fence's row where the claim is ours, and one
-outside holds the step lock of its session, and leaves a mark until it is done. The tables, the locks and the rules are those of
-``syzygy migrate`` (src/applier); what waits polls with short transactions and holds nothing open.
+A process with a stale token changes nothing. An atomic migration first locks the fence row and checks the claim. Any other holds the step
+lock, and leaves a mark until it is done. The tables, locks and rules are those of ``syzygy migrate`` (src/applier). A waiting process polls
+with short transactions, and keeps none open.
 """
 
 import random
 import time
+from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import AbstractSet, Callable, Optional, Tuple, Union
+from typing import AbstractSet, Callable, Iterator, Optional, Tuple, Union
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.recorder import MigrationRecorder
@@ -27,15 +28,15 @@ POLL_SECONDS = 0.25
 PREPARE_SECONDS = 30.0
 IDLE_SECONDS_MIN = 2.0
 
-LOSSES_MAX = 5  # connections that a claim may cost before another process is asked
-STANDING_MAX = 256  # migrations that the daemon is told of
+LOSSES_MAX = 5  # lost connections during a claim, before another process is elected
+STANDING_MAX = 256  # the applied migrations that are reported to the daemon
 
 Name = Tuple[str, str]  # an app's label and a migration's name, as Django records them
 Names = Callable[[str], Tuple[Name, Tuple[Name, ...]]]  # of a step: its own, and those that it replaces
 
 
 class FencedOut(Exception):
-    """Another process has claimed the target: nothing of this one takes effect any more."""
+    """Another process has claimed the target: this one can no longer change it."""
 
     def __init__(self, token: int) -> None:
         self.token = token
@@ -43,15 +44,15 @@ class FencedOut(Exception):
 
 
 class Changed(Exception):
-    """What the database holds is not what the plan was made from; nothing was done."""
+    """The database has changed since the plan was made; nothing was done."""
 
 
 class Unfinished(Changed):
-    """The step was begun outside a transaction, and nobody knows how far it came."""
+    """The step was begun outside a transaction, and its outcome is unknown."""
 
 
 class Busy(Exception):
-    """Another process is at a migration right now; nothing was done."""
+    """Another process is applying a migration; nothing was done."""
 
 
 @dataclass(frozen=True)
@@ -65,7 +66,7 @@ class Footing:
 
 @dataclass(frozen=True)
 class Claimed:
-    """Complete: the token is committed, and nobody who ran below it runs any more."""
+    """The token is committed, and no process with a lower one is still running."""
 
     snapshot: Snapshot
     previous: Claim
@@ -91,7 +92,7 @@ class Target:
     def of(
         cls, connection: BaseDatabaseWrapper, application: str, target: str, names: Names, say: Callable[[Progress], None]
     ) -> "Optional[Target]":
-        """None where no fence can stand."""
+        """None if the database does not support the fence."""
         database = database_of(connection, application)
         return None if database is None else cls(database, target, names, say)
 
@@ -99,11 +100,11 @@ class Target:
         return self._db.describe()
 
     def fences_outside(self) -> str:
-        """ "" where a step outside a transaction is fenced here, too; else why not."""
+        """Why a step outside a transaction cannot be fenced, or "" if it can."""
         return self._db.why_no_step_lock()
 
     def prepare(self) -> None:
-        """Creates, or brings up to date, what is kept in the target. Safe however many do it at once."""
+        """Creates or upgrades Syzygy's tables. Several processes may do so concurrently."""
         until = time.monotonic() + PREPARE_SECONDS
         here = self._db.identity()
         while True:
@@ -117,7 +118,7 @@ class Target:
                         self._ledger.prepare(here)
                         continue
             except DatabaseError as error:
-                # An object that another process has just made, or a lock that it holds: look again.
+                # An object that another process has just made, or a lock that it holds: retry.
                 if time.monotonic() > until or not (is_lock_timeout(error) or is_made_already(error)):
                     raise RoundEnded(
                         f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}"
@@ -135,7 +136,7 @@ class Target:
         return {"mintedId": snapshot.id, "systemId": here.system, "database": here.database, "application": self._db.application}
 
     def bind(self) -> None:
-        """The row bears this target's name from now on, where it bore none. After the daemon has accepted it."""
+        """Writes the target's name into a fence row that has none. Call it after the daemon has accepted the name."""
         fence = self._ledger.fence()
         if fence is None or fence.target:
             return self.refuse_other_name(fence.target if fence else "")
@@ -145,7 +146,7 @@ class Target:
                 if fence is not None and not fence.target:
                     self._ledger.write_target(self._target)
         except DatabaseError as error:
-            if not is_lock_timeout(error):  # else somebody else is at it, or claims, which writes the name, too
+            if not is_lock_timeout(error):  # the lock's holder is binding or claiming, and writes the name too
                 raise
 
     def refuse_other_name(self, bears: str) -> None:
@@ -183,7 +184,7 @@ class Target:
     # ---- claims
 
     def claim(self, claim: Claim, terminate: bool) -> Union[Claimed, Refused]:
-        """Takes the fence. Waits, holding nothing, for whoever runs below this token."""
+        """Takes the fence. Waits, without holding a lock, for any process with a lower token."""
         previous: Optional[Claim] = None
         losses = 0
         while True:
@@ -203,14 +204,14 @@ class Target:
                     raise
             if not blocked:
                 snapshot = self.snapshot(claim.round)
-                # Somebody may have claimed above us while we waited for the step lock.
+                # Another process may have claimed with a higher token during the wait for the step lock.
                 ours = (snapshot.claim.token, snapshot.claim.incarnation) == (claim.token, claim.incarnation)
                 return Claimed(snapshot, previous or Claim()) if ours else Refused(snapshot.claim.token)
             self._tell_blocked(terminate)
             time.sleep(POLL_SECONDS * random.uniform(0.5, 1.5))
 
     def _take(self, claim: Claim) -> "Union[Claim, Refused, None]":
-        """The claim before this one; None: a break-glass run is in the way."""
+        """Returns the previous claim, or None if a break-glass run blocks this one."""
         with self._db.writing():
             fence = self._ledger.fence(self._db.row_lock(True))
             if fence is None:
@@ -230,7 +231,7 @@ class Target:
     def _tell_blocked(self, terminate: bool) -> None:
         pid, who, session = self._db.blocker()
         if not session:
-            return  # another claimer's own poll: no news for anybody
+            return  # only another claimant's poll, which is not worth reporting
         text = f"blocked by {who}: {session}" if who else f"blocked by {session}"
         if text != self._told:
             self._told = text
@@ -239,7 +240,7 @@ class Target:
             self._db.terminate(pid)
 
     def _look_again(self, error: DatabaseError) -> int:
-        """1 where the connection was lost, and is made anew by the next statement; 0 where a lock was not given. Raises any other."""
+        """Returns 1 for a lost connection, which the next statement reopens, and 0 for a lock timeout. Raises any other error."""
         if self._db.is_lost(error):
             self._db.connection.close()
             return 1
@@ -248,7 +249,7 @@ class Target:
         return 0
 
     def reset(self, session: int) -> None:
-        """After a run that was interrupted: its session ends, whatever it was doing, and a new one waits for that."""
+        """Terminates the database session of an interrupted run."""
         self._db.connection.close()
         if session:
             self._db.terminate(session)
@@ -266,7 +267,7 @@ class Target:
         return self._db.is_lost(error)
 
     def await_end(self, claim: Optional[Claim], seconds: float) -> Optional[Snapshot]:
-        """What a run under this claim has left, once nothing of it can still happen. None: not known in time, or another has claimed."""
+        """The state after a run under this claim has ended. None after the timeout, or if another process has claimed."""
         until = time.monotonic() + seconds
         while True:
             try:
@@ -326,7 +327,7 @@ class Target:
     def mark(self, step: Step, claim: Optional[Claim], held: Claim, locked: bool) -> None:
         """Records that part of the step may be committed. REQUIRES: :meth:`enter`. `locked`: this session has the step lock."""
         self._ledger.write_begun(step, held)
-        if not locked:  # a pooler would hand the session's settings on to strangers
+        if not locked:  # a pooler would pass the session's settings on to other clients
             return
         self._db.limit_idle_session()
         if claim:
@@ -367,7 +368,7 @@ class Target:
             time.sleep(POLL_SECONDS)
 
     def abandoned(self, step: Step) -> bool:
-        """Its mark stands, and whoever began it is not known to be at it any more."""
+        """Whether the step is marked as begun, and no process holds the step lock."""
         try:
             with self._db.writing():
                 mark = self._ledger.begun_step(step.id) if self._db.step_lock_free(exclusive=True) else None
@@ -377,16 +378,28 @@ class Target:
         return mark is not None and not mark.ended
 
     def make_recorder(self, claim: Optional[Claim]) -> None:
-        """Django would make its table of applied migrations outside the fence: in several processes at once, and without a token."""
+        """Django would create its history table outside the fence: in several processes at once, and without a token."""
         recorder = MigrationRecorder(self._db.connection)
         while not recorder.has_table():
             try:
-                with self._db.step(0):
-                    self._hold(claim)
+                with self.holding(claim, 0):
                     recorder.ensure_schema()
                 return
             except Busy:
                 time.sleep(POLL_SECONDS)
+
+    @contextmanager
+    def holding(self, claim: Optional[Claim], lock_timeout: float) -> Iterator[None]:
+        """A transaction under the fence, for schema changes that are not migrations. Raises :class:`Busy`."""
+        features = self._db.connection.features
+        # A backend may turn this off so that migrations commit each statement. Django would then refuse DDL in a transaction.
+        declared, features.can_rollback_ddl = features.can_rollback_ddl, True
+        try:
+            with self._db.step(lock_timeout):
+                self._hold(claim)
+                yield
+        finally:
+            features.can_rollback_ddl = declared
 
     def _hold(self, claim: Optional[Claim]) -> Claim:
         """Locks the row until the end of the transaction."""
@@ -405,19 +418,19 @@ class Target:
         return claim or Claim(fence.claim.token, fence.claim.incarnation)
 
     def _check(self, step: Step, fake: bool) -> None:
-        # The mark first: who ends a step outside a transaction records it and then removes the mark, without the fence's row.
+        # The mark first: a step outside a transaction is recorded before its mark is removed, without locking the fence row.
         mark = self._ledger.begun_step(step.id)
         names = self._names(step.id)
         recorder = MigrationRecorder(self._db.connection)
         recorded = {name for name in (names[0], *names[1]) if recorder.migration_qs.filter(app=name[0], name=name[1]).exists()}
         if _stands(names, recorded) == (step.direction == UP):
             raise Changed(f"{step.id} has been {'applied' if step.direction == UP else 'reverted'} by another process")
-        if mark is not None and not mark.ended and not fake:  # --fake is how somebody says that it is done
+        if mark is not None and not mark.ended and not fake:  # with --fake, the operator confirms that it is done
             raise Unfinished(left_unfinished(mark))
 
 
 def _stands(names: Tuple[Name, Tuple[Name, ...]], recorded: AbstractSet[Name]) -> bool:
-    """A squashed migration stands where all that it replaces do, as for Django: its own record outlives their being reverted one by one."""
+    """As in Django, a squashed migration is applied if all its parts are. Its own record remains when they are reverted one by one."""
     own, replaced = names
     return all(name in recorded for name in replaced or (own,))
 
@@ -431,7 +444,7 @@ def left_unfinished(mark: Begun) -> str:
 
 
 def words_of(error: BaseException) -> str:
-    """The first line of what the database says; of any other error its kind alone, since its text may quote data."""
+    """The first line of a database error. Of any other error only its type, because its text may quote data."""
     if isinstance(error, DatabaseError):
         return printable((str(error).strip().splitlines() or [type(error).__name__])[0])
     return type(error).__name__
