@@ -1,4 +1,4 @@
-"""The app, and what it checks of a project's settings."""
+"""The Django app and its system checks."""
 
 import os
 from typing import Any, List
@@ -20,7 +20,7 @@ class SyzygyClientConfig(AppConfig):
 
     def ready(self) -> None:
         checks.register(check_order)
-        checks.register(check_stages)
+        checks.register(check_stages, "migrations")
         checks.register(chain.check_hidden_commands)
         checks.register(check_presence, deploy=True)
         if serving.asked(os.environ):
@@ -44,7 +44,7 @@ def check_order(**_: Any) -> List[checks.CheckMessage]:
 
 
 def check_presence(**_: Any) -> List[checks.CheckMessage]:
-    """The application starts all the same, so that this would be found out late."""
+    """The application starts despite such an error, so it would otherwise go unnoticed."""
     try:
         found = serving.wanted(os.environ)
         if found is not None:

@@ -11,8 +11,6 @@ import sys
 import unittest
 from typing import Any, Dict, List, Tuple
 
-import django
-
 from ..support.daemon import Daemon, get_json
 from ..support.postgres import Postgres
 from ..support.processes import Process, wait_until
@@ -140,7 +138,7 @@ class OracleTest(unittest.TestCase):
         self.manage(shop, "migrate")
         self.assertEqual(self.failing(shop, 0), [])
         shop.write("shop/models.py", models_of(1))
-        self.manage(shop, "makemigrations", "--noinput")
+        self.manage(shop, "makemigrations", answers="1\n1\n" * 9)  # a default for each field that needs one
         failed = {}
         if staged:
             self.manage(shop, "migrate", "--pre-deploy")
@@ -232,7 +230,6 @@ class OracleTest(unittest.TestCase):
             wait_until("it serves or fails", lambda: process.output().count("served") > before + 1 or not process.running())
             self.assertTrue(process.running(), shop.said())
 
-    @unittest.skipIf(django.VERSION < (5, 0), "without db_default, lint reports the table scan of SET NOT NULL")
     def test_a_release_in_three_clusters(self) -> None:
         shop = self.shop()
         shop.write("shop/models.py", HEAD + "    number = IntegerField()\n")
@@ -241,7 +238,7 @@ class OracleTest(unittest.TestCase):
         old = self.serve(shop, "v1", "number=1")
 
         shop.write("shop/models.py", HEAD + "    level = IntegerField(default=3)\n")
-        self.manage(shop, "makemigrations", "--noinput")
+        self.manage(shop, "makemigrations", answers="1\n0\n")
         self.manage(shop, "check")
         self.manage(shop, "lintmigrations", "--unapplied")
         self.assertEqual([one.wait() for one in shop.together("--pre-deploy", "--release", "v2").values()], [0, 0, 0], shop.said())

@@ -1,4 +1,4 @@
-"""What to do instead, in Django's words, where `syzygy lint` speaks of SQL; and what the rules are called that are only here."""
+"""Advice in terms of Django operations for the rules of `syzygy lint`, and the rules that exist only for Django."""
 
 from typing import Dict, NamedTuple, Tuple
 
@@ -42,6 +42,7 @@ INSTEAD: Dict[str, str] = {
     "validate-at-once": _CONSTRAINT,
     "new-foreign-key": _FOREIGN_KEY,
     "foreign-key-scan": _FOREIGN_KEY,
+    "change-type": _RETYPE,
     "narrow-type": _RETYPE,
     "rewrite-type": _RETYPE,
     "volatile-default": "Add the field with null=True, fill the rows in batches (RunPython, atomic = False), then AlterField.",
@@ -92,7 +93,7 @@ OWN: Dict[str, Rule] = {
 
 MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter calls them
     "ADD_UNIQUE": ("new-unique", "unique-scan"),
-    "ALTER_COLUMN": ("narrow-type", "rewrite-type"),
+    "ALTER_COLUMN": ("change-type", "narrow-type", "rewrite-type"),
     "CREATE_INDEX": ("create-index",),
     "CREATE_INDEX_EXCLUSIVE": ("work-under-lock",),
     "DROP_COLUMN": ("drop-column", "drop-not-null-column"),
@@ -108,6 +109,17 @@ MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter
     "RUNPYTHON_REVERSIBLE": ("no-way-back",),
     "RUNSQL_REVERSIBLE": ("no-way-back",),
 }
+
+
+_OF_NEW_CODE = ("drop-not-null-column", "late-addition", "late-check-drop", "late-type-change", "loosen-constraint")
+_WARNINGS = ("drop-default", "drop-unique", "late-check-drop", "late-type-change", "loosen-constraint")
+
+
+def rule_of_operation(name: str) -> Rule:
+    """For a finding that was made without the program, which otherwise describes its rules."""
+    code = "new" if name in _OF_NEW_CODE else "old"
+    why = f"The {code} release may fail while both run."
+    return Rule(f"breaks {code} code", "warning" if name in _WARNINGS else "error", why, "Move the operation to the other stage.")
 
 
 def rules_of(name: str) -> Tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""A project's migrations before ``syzygy lint``: as files that it reads, and its findings in terms of Django's files."""
+"""Runs ``syzygy lint`` on the SQL of a project's migrations, and reports its findings in terms of their Python files."""
 
 import json
 import os
@@ -13,9 +13,10 @@ from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..run_python import look_at
 from ..stages.config import enabled
+from ..stages.findings import review_in
 from ..stages.inference import Inference
 from ..stages.verdict import Kind
-from .advice import INSTEAD, OWN, Rule, rules_of
+from .advice import INSTEAD, OWN, Rule, rule_of_operation, rules_of
 from .locks import locked_by
 from .program import Failed, run
 from .report import Finding, Report
@@ -24,7 +25,8 @@ from .sql import BEFORE, Key, Part, Writer, Written, flat, load, order, parents
 from .state_only import abandoned_columns
 
 DIALECTS = ("postgresql", "sqlite")
-NOT_OF_DJANGO = ("drop-cascade=off", "no-way-back=off")  # it writes CASCADE by itself; the way back is looked for in the operations
+MYSQL = "mysql"  # the program cannot read its SQL, so only the operations are judged
+NOT_OF_DJANGO = ("drop-cascade=off", "no-way-back=off")  # Django adds CASCADE itself, and reversibility is read from the operations
 
 
 class _File(NamedTuple):
@@ -44,9 +46,10 @@ class Project:
             raise Failed(f"DATABASES has no {alias}; available: {', '.join(connections)}")
         self.connection = connections[alias]
         self.dialect = options.get("sql_analyser") or self.connection.vendor
-        if self.dialect not in DIALECTS or self.dialect != self.connection.vendor:
+        if self.dialect not in (*DIALECTS, MYSQL) or self.dialect != self.connection.vendor:
             raise Failed(
-                f"the database {alias} is {self.connection.vendor}; only PostgreSQL and SQLite are supported. Choose another with --database"
+                f"the database {alias} is {self.connection.vendor}; only PostgreSQL, SQLite, MySQL and MariaDB are supported. "
+                "Choose another with --database"
             )
         try:
             self.loader = load(self.connection)
@@ -75,23 +78,19 @@ class Project:
         if not wanted:
             return report
         before, plan = order(self.loader, set(self.loader.graph.nodes) if directory else wanted)
-        writer = Writer(self.loader, self.connection, self._cache(), backwards=directory is not None)
-        written = writer.write(before, plan)
         stages: Dict[Key, str] = {}
         for key in plan:
             stages[key], unclear = self._stage(key)
             if unclear and key in wanted:
                 self._add(report, key, "stage-ambiguous", unclear)
-        files = self._files(plan, written, stages)
-        with tempfile.TemporaryDirectory() as scratch:
-            place = directory or os.path.join(scratch, "migrations")
-            os.makedirs(place, exist_ok=True)
-            for one in files.values():
-                with open(os.path.join(place, one.name), "w", encoding="utf-8") as file:
-                    file.write(one.text)
-            self._ask(report, wanted, files, written, place)
-            if self.staged:
-                self._compare(report, wanted, files, stages, scratch)
+        if self.dialect != MYSQL:
+            written = Writer(self.loader, self.connection, self._cache(), backwards=directory is not None).write(before, plan)
+            self._judge_sql(report, wanted, self._files(plan, written, stages), written, stages, directory)
+        elif directory:
+            raise Failed("--write needs PostgreSQL or SQLite; use manage.py sqlmigrate instead")
+        else:
+            written = {key: Written([], _unread_sql(self.loader.graph.nodes[key]), []) for key in wanted}
+            self._judge_operations(report, {key: stages[key] for key in wanted})
         for key in wanted:
             self._look_at_python(report, key, written[key])
         self._ignore(report, wanted)
@@ -103,6 +102,33 @@ class Project:
         report.findings = [finding for finding in report.findings if finding.severity != "off"]
         report.put_in_order({".".join(key): number for number, key in enumerate(plan)})
         return report
+
+    def _judge_sql(
+        self,
+        report: Report,
+        wanted: Set[Key],
+        files: Dict[Key, _File],
+        written: Dict[Key, Written],
+        stages: Dict[Key, str],
+        directory: Optional[str],
+    ) -> None:
+        with tempfile.TemporaryDirectory() as scratch:
+            place = directory or os.path.join(scratch, "migrations")
+            os.makedirs(place, exist_ok=True)
+            for one in files.values():
+                with open(os.path.join(place, one.name), "w", encoding="utf-8") as file:
+                    file.write(one.text)
+            self._ask(report, wanted, files, written, place)
+            if self.staged:
+                self._compare(report, wanted, files, stages, scratch)
+
+    def _judge_operations(self, report: Report, stages: Dict[Key, str]) -> None:
+        report.assumptions = [
+            "locks and table rewrites cannot be judged on MySQL and MariaDB; only the operations and Python code were checked"
+        ]
+        kinds = {key: Kind.POST_DEPLOY if stage == "post_deploy" else Kind.PRE_DEPLOY for key, stage in stages.items()}
+        for one in review_in(self.inference or Inference(self.loader, self.connection, self.program), kinds):
+            self._add(report, one.key, one.rule, one.why, one.operation, rule_of_operation(one.rule))
 
     def _cache(self) -> str:
         if self.options.get("no_cache"):
@@ -142,7 +168,7 @@ class Project:
     def _stage(self, key: Key) -> Tuple[str, str]:
         """The stage in which migrate runs it, or why it has none."""
         if self.inference:
-            kind, why = self.inference.verdict(key)
+            kind, why, _ = self.inference.verdict(key)
             if kind is Kind.AMBIGUOUS:
                 return "", f"the stage is ambiguous: the migration {why}"
             return ("" if kind is Kind.EITHER else kind.name.lower()), ""
@@ -158,7 +184,7 @@ class Project:
         return (stage.name.lower() if stage else ""), ""
 
     def _decided(self, key: Key) -> bool:
-        """The team said which stage it is."""
+        """Whether its stage is declared."""
         if self.inference:
             return self.inference.declared(key) is not None
         from syzygy import conf
@@ -166,7 +192,7 @@ class Project:
         override = getattr(conf, "MIGRATION_STAGES_OVERRIDE", {})
         return bool(getattr(self.loader.graph.nodes[key], "stage", None) or override.get(".".join(key)) or override.get(key[0]))
 
-    # ---- what is found
+    # ---- findings
 
     def _add(
         self,
@@ -311,7 +337,7 @@ class Project:
     # ---- the two inferences
 
     def _compare(self, report: Report, wanted: Set[Key], files: Dict[Key, _File], stages: Dict[Key, str], scratch: str) -> None:
-        """Where the SQL alone gives another stage."""
+        """Reports migrations whose SQL suggests another stage."""
         ours = os.path.join(scratch, "ours")
         os.mkdir(ours)
         keys = {one.name: key for key, one in files.items()}
@@ -330,7 +356,7 @@ class Project:
                 )
             )
         except (Failed, ValueError):
-            return  # what is wrong with the files, lint says
+            return  # lint reports errors in the files
         for step in told["steps"]:
             key = keys[os.path.basename(step["file"])]
             inferred = key in wanted and step["source"] == "inferred" and not self._decided(key)
@@ -358,8 +384,12 @@ def _released_wording(message: str) -> str:
     return message
 
 
+def _unread_sql(migration: Any) -> Dict[int, str]:
+    return {number: "RunSQL is not analysed on MySQL" for number, operation in flat(migration.operations) if isinstance(operation, RunSQL)}
+
+
 def _disarmed(part: Part, operation: Any) -> str:
-    """What Django remarks is no marker of ours; an ignore within RunSQL is."""
+    """Comments in the SQL are not directives, except for an ignore comment in RunSQL."""
     allowed = "(?!ignore)" if isinstance(operation, RunSQL) else ""
     return re.sub(rf"^(\s*--\s*)syzygy:{allowed}", r"\1", part.sql, flags=re.MULTILINE)
 
@@ -369,7 +399,7 @@ def _renumbered(message: str, operations: Dict[int, int], source: Source) -> str
 
 
 def _written_by_django(finding: Dict[str, Any], parts: List[Part]) -> bool:
-    """What altering one field takes, and undoes itself: a foreign key is dropped and made anew, a default set for the rows that are there."""
+    """Whether the finding is about a temporary step in altering a field: a recreated foreign key, or a default for the existing rows."""
     same = [part.sql for part in parts]
     if finding["rule"] == "drop-default":
         column = re.search(r"column (\S+) of table", finding["message"])

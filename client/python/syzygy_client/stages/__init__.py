@@ -1,8 +1,12 @@
 """Pre-deploy and post-deploy stages of Django migrations, for projects without django-syzygy.
 
-The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrations`` and ``checks``. ``inference`` decides the stage of a
-migration from ``config``, ``operations``, ``fields`` and ``sql``. This module does not import Django, so that ``settings.py``
-can import :class:`Stage`.
+The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrations`` and ``checks``.
+
+- ``inference`` decides the stage of a migration, from ``config``, ``operations``, ``fields`` and ``sql``.
+- ``findings`` decides whether it can ship in that stage, from ``reviewer`` and ``constraints``.
+- ``split`` writes migrations that can, from ``halves``, ``footprints`` and ``waiting``.
+
+This module does not import Django, so that ``settings.py`` can import :class:`Stage`.
 """
 
 import enum

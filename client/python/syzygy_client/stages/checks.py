@@ -1,16 +1,39 @@
-"""The system check that reports ambiguous migrations. It runs only with SYZYGY_STAGES, and does not query the database."""
+"""The system check that reports migrations that cannot ship. It runs only with SYZYGY_STAGES.
 
-from typing import Any, Dict, Iterable, Iterator, List, Optional, Sequence
+Migrations from before ``makemigrations`` wrote stages are only required to have one: they are probably applied. The database is queried only
+if a recent pre-deploy migration depends on a post-deploy one.
+"""
+
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, Dict, Iterable, Iterator, List, Optional, Sequence, Set
 
 from django.core import checks
-from django.db import DEFAULT_DB_ALIAS, connections
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DEFAULT_DB_ALIAS, Error, connections
 from django.db.migrations.exceptions import BadMigrationError, CircularDependencyError, NodeNotFoundError
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import ConfigurationError
-from .config import AFTER, enabled
-from .inference import Inference, remedy
+from .config import AFTER, Key, enabled, is_third_party
+from .findings import review_each
+from .inference import GENERATED, QUESTION, Inference, remedy
 from .verdict import Kind
+from .waiting import deferred
+
+RECENT_MIGRATIONS = 10  # a migration that this many follow in its app is taken to be deployed
+
+_only_settings: ContextVar[bool] = ContextVar("only_settings", default=False)
+
+
+@contextmanager
+def without_verdicts() -> Iterator[None]:
+    """For the commands that judge migrations themselves, and must be able to run while a question is open."""
+    token = _only_settings.set(True)
+    try:
+        yield
+    finally:
+        _only_settings.reset(token)
 
 
 def check_stages(app_configs: Optional[Sequence[Any]] = None, **_: Any) -> List[checks.CheckMessage]:
@@ -18,6 +41,10 @@ def check_stages(app_configs: Optional[Sequence[Any]] = None, **_: Any) -> List[
         return list(_messages(app_configs)) if enabled() else []
     except ConfigurationError as error:
         return [checks.Error(str(error), id="syzygy_client.E101")]
+
+
+def order_hint(blocker: Key) -> str:
+    return f"Ship {'.'.join(blocker)} in an earlier release, and finish its post-deploy stage first."
 
 
 def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMessage]:
@@ -29,7 +56,36 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
         return  # makemigrations --merge must be able to run
     inference = Inference(loader, connections[DEFAULT_DB_ALIAS])
     labels = None if app_configs is None else {config.label for config in app_configs}
-    for key in sorted(key for key in loader.graph.nodes if labels is None or key[0] in labels):
+    keys = {key for key in loader.graph.nodes if labels is None or key[0] in labels}
+    for key in keys:
+        inference.declared(key)  # rejects an invalid stage attribute
+    if not _only_settings.get():
+        judged = keys & _written_with_stages(inference)
+        yield from _without_stage(inference, keys)
+        for finding in review_each(inference, judged):
+            yield checks.Error(f"This migration {finding.summary()}.", finding.hint(), ".".join(finding.key), "syzygy_client.E102")
+        yield from _behind_post_deploy(inference, judged)
+    known = {*loader.migrated_apps, *(".".join(key) for key in loader.disk_migrations)}
+    entries: Dict[str, Iterable[str]] = {**inference.config.stages, AFTER: inference.config.after}
+    for setting, names in entries.items():
+        for name in sorted(set(names) - known):
+            hint = 'Use an app label or a full name, such as "shop.0007_order_number", or remove the entry.'
+            yield checks.Warning(f'{setting}["{name}"] matches no migration.', hint=hint, id="syzygy_client.W101")
+
+
+def _written_with_stages(inference: Inference) -> Set[Key]:
+    """The project's migrations from the first one in each app into which ``makemigrations`` wrote a stage or a question."""
+    found: Set[Key] = set()
+    for migration in inference.ordered:
+        node = inference.graph.node_map[migration.app_label, migration.name]
+        follows = any(parent.key in found and parent.key[0] == migration.app_label for parent in node.parents)
+        if follows or hasattr(migration, GENERATED) or hasattr(migration, QUESTION):
+            found.add(node.key)
+    return {key for key in found if not is_third_party(key[0])}
+
+
+def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
+    for key in sorted(keys):
         verdict = inference.verdict(key)
         if verdict.kind is not Kind.AMBIGUOUS:
             continue
@@ -39,9 +95,34 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
         else:
             hint = f"{remedy(key)} To exempt migrations that every database has applied, set {AFTER}."
             yield checks.Error(message, hint=hint, obj=name, id="syzygy_client.E100")
-    known = {*loader.migrated_apps, *(".".join(key) for key in loader.disk_migrations)}
-    entries: Dict[str, Iterable[str]] = {**inference.config.stages, AFTER: inference.config.after}
-    for setting, names in entries.items():
-        for name in sorted(set(names) - known):
-            hint = 'Use an app label or a full name, such as "shop.0007_order_number", or remove the entry.'
-            yield checks.Warning(f'{setting}["{name}"] matches no migration.', hint=hint, id="syzygy_client.W101")
+
+
+def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
+    graph, reasons = inference.graph, deferred(inference)
+    pairs = {
+        (key, reasons[parent.key])
+        for key in keys
+        for parent in graph.node_map[key].parents
+        if parent.key in reasons
+        and inference.verdict(key).kind is Kind.PRE_DEPLOY
+        and sum(later[0] == key[0] for later in graph.backwards_plan(key)) <= RECENT_MIGRATIONS
+    }
+    applied = _applied(inference.connection) if pairs else set()
+    for key, blocker in sorted(pair for pair in pairs if pair[1] not in applied):
+        message = f"This pre-deploy migration must run after {'.'.join(blocker)}, which is post-deploy"
+        if any(app == blocker[0] for app, _ in applied):
+            hint = f"{order_hint(blocker)} On a development database, run migrate."
+            yield checks.Error(f"{message} and is not applied.", hint, ".".join(key), "syzygy_client.E103")
+        else:
+            hint = (
+                f'{order_hint(blocker)} Once every database has applied it, set {AFTER}["{blocker[0]}"] = "{blocker[1].partition("_")[0]}".'
+            )
+            yield checks.Warning(f"{message}.", hint, ".".join(key), "syzygy_client.W103")
+
+
+def _applied(connection: Any) -> Set[Key]:
+    """Empty if the database cannot be read."""
+    try:
+        return set(MigrationLoader(connection, ignore_no_migrations=True).applied_migrations)
+    except (Error, ImproperlyConfigured):
+        return set()

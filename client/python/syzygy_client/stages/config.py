@@ -70,15 +70,19 @@ class Config:
         self.third_party = None if third_party is None else parse_stage(third_party, THIRD_PARTY_FALLBACK)
 
     def override(self, key: Key) -> Optional[Verdict]:
+        return self._entry(OVERRIDE, key) or (pre(f"is covered by {AFTER}") if self.is_historical(key) else None)
+
+    def is_historical(self, key: Key) -> bool:
         number = _number(key[1])
-        historical = number is not None and number <= self.after.get(key[0], -1)
-        return self._entry(OVERRIDE, key) or (pre(f"is covered by {AFTER}") if historical else None)
+        return number is not None and number <= self.after.get(key[0], -1)
 
     def fallback(self, key: Key) -> Optional[Verdict]:
-        entry = self._entry(FALLBACK, key)
-        if entry is None and self.third_party and is_third_party(key[0]):
-            return given(self.third_party, f"takes its stage from {THIRD_PARTY_FALLBACK}")
-        return entry
+        return self._entry(FALLBACK, key)
+
+    def third_party_fallback(self, key: Key) -> Optional[Verdict]:
+        if self.third_party is None or not is_third_party(key[0]):
+            return None
+        return given(self.third_party, f"takes its stage from {THIRD_PARTY_FALLBACK}")
 
     def _entry(self, setting: str, key: Key) -> Optional[Verdict]:
         stage = self.stages[setting].get(".".join(key)) or self.stages[setting].get(key[0])

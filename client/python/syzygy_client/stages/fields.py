@@ -1,11 +1,12 @@
 """The stage of adding or altering one field. Fields are those of a migration state: they are not bound to a model."""
 
 import copy
-from typing import Any, Iterator, Optional, Tuple
+from typing import Any, Dict, Iterator, Optional, Tuple
 
 from django.db.models import NOT_PROVIDED, Field, Value
+from django.utils import timezone
 
-from .verdict import EITHER, Verdict, ambiguous, combine, post, pre
+from .verdict import EITHER, Verdict, ambiguous, post, pre
 
 INFINITY = float("inf")
 INTEGER_BITS = {
@@ -36,41 +37,66 @@ def column(field: Any, name: str) -> Optional[str]:
     return found
 
 
+def is_text(field: Any) -> bool:
+    return _internal_type(field) in TEXT_TYPES
+
+
+def implicit_default(field: Any) -> Any:
+    """What Django writes into existing rows when it adds the field: a value, a callable or NOT_PROVIDED."""
+    if field.has_default():
+        return field.default
+    if getattr(field, "auto_now", False) or getattr(field, "auto_now_add", False):
+        return timezone.now
+    if field.blank and field.empty_strings_allowed and not field.null:
+        return b"" if field.get_internal_type() == "BinaryField" else ""
+    return NOT_PROVIDED
+
+
+def has_shareable_default(field: Any) -> bool:
+    """Whether the database can give the field's default to any number of rows."""
+    default = implicit_default(field)
+    return default is not NOT_PROVIDED and default is not None and not field.unique
+
+
 def judge_addition(field: Any, label: str) -> Verdict:
     if is_required(field):
-        return ambiguous(f"adds NOT NULL field {label} without db_default, which new code needs and old code cannot fill")
+        why = f"adds NOT NULL field {label} without db_default, which new code needs and old code cannot fill"
+        return ambiguous(why, "add-not-null-column")
     default = db_default(field)
     if field.unique and default is not NOT_PROVIDED and (isinstance(default, Value) or not hasattr(default, "resolve_expression")):
-        return ambiguous(f"adds unique field {label} with a constant db_default, which old code would insert repeatedly")
-    return pre(f"adds field {label}")
+        return ambiguous(f"adds unique field {label} with a constant db_default, which old code would insert repeatedly", "new-unique")
+    return pre(f"adds field {label}", "late-addition")
 
 
-def judge_alteration(old: Any, new: Any, name: str, label: str, connection: Any) -> Verdict:
-    return combine(_changes(old, new, name, label, connection))
+def alterations(old: Any, new: Any, name: str, label: str, connection: Any) -> Dict[str, Verdict]:
+    """A verdict for each aspect that changes: "column", "type", or the name of an attribute."""
+    return {aspect: verdict for aspect, verdict in _changes(old, new, name, label, connection) if verdict is not EITHER}
 
 
-def _changes(old: Any, new: Any, name: str, label: str, connection: Any) -> Iterator[Verdict]:
+def _changes(old: Any, new: Any, name: str, label: str, connection: Any) -> Iterator[Tuple[str, Verdict]]:
     if column(old, name) != column(new, name):
-        yield ambiguous(f"renames the column of {label}, and old and new code need different names")
+        yield "column", ambiguous(f"renames the column of {label}, and old and new code need different names", "rename-column")
     if old.primary_key != new.primary_key:
-        yield ambiguous(f"changes whether {label} is the primary key")
+        yield "primary_key", ambiguous(f"changes whether {label} is the primary key", "new-unique")
     if old.is_relation or new.is_relation:
         if _relation(old) != _relation(new):
-            yield ambiguous(f"changes the relation {label}")
+            yield "type", ambiguous(f"changes the relation {label}", "new-foreign-key")
     else:
-        yield _type_change(old, new, label, connection)
+        yield "type", _type_change(old, new, label, connection)
     if old.many_to_many:
         return
     if old.null != new.null:
-        yield pre(f"makes {label} nullable") if new.null else post(f"makes {label} NOT NULL")
+        yield "null", pre(f"makes {label} nullable", "loosen-constraint") if new.null else post(f"makes {label} NOT NULL", "set-not-null")
     if db_default(old) != db_default(new):
-        yield post(f"drops the db_default of {label}") if db_default(new) is NOT_PROVIDED else pre(f"sets the db_default of {label}")
+        dropped = db_default(new) is NOT_PROVIDED
+        yield "db_default", post(f"drops the db_default of {label}", "drop-default") if dropped else pre(f"sets the db_default of {label}")
     if old.unique != new.unique:
-        yield post(f"{'adds' if new.unique else 'drops'} the unique constraint of {label}")
+        yield "unique", post(f"{'adds' if new.unique else 'drops'} the unique constraint of {label}", "new-unique")
     elif old.db_index != new.db_index and not new.unique:
-        yield pre(f"adds an index on {label}") if new.db_index else post(f"drops the index on {label}")
-    if getattr(old, "db_constraint", False) != getattr(new, "db_constraint", False):
-        yield post(f"{'adds' if getattr(new, 'db_constraint', False) else 'drops'} the foreign key constraint of {label}")
+        yield "db_index", pre(f"adds an index on {label}") if new.db_index else post(f"drops the index on {label}")
+    enforced = getattr(new, "db_constraint", False)
+    if getattr(old, "db_constraint", False) != enforced:
+        yield "db_constraint", post(f"{'adds' if enforced else 'drops'} the foreign key constraint of {label}", "new-foreign-key")
 
 
 def _relation(field: Any) -> Tuple[Any, ...]:
@@ -82,18 +108,24 @@ def _relation(field: Any) -> Tuple[Any, ...]:
 
 def _type_change(old: Any, new: Any, label: str, connection: Any) -> Verdict:
     if getattr(old, "db_collation", None) != getattr(new, "db_collation", None):
-        return ambiguous(f"changes the collation of {label}")
+        return ambiguous(f"changes the collation of {label}", "change-type")
     (old_family, old_limits), (new_family, new_limits) = _capacity(old), _capacity(new)
     if old_family and old_family == new_family:
         if old_limits == new_limits:
             return EITHER
         if all(before <= after for before, after in zip(old_limits, new_limits)):
-            return pre(f"widens {label}")
+            return pre(f"widens {label}", "late-type-change")
         if all(before >= after for before, after in zip(old_limits, new_limits)):
-            return post(f"narrows {label}")
-    elif _internal_type(old) == _internal_type(new) and old.db_type(connection) == new.db_type(connection):
+            return post(f"narrows {label}", "narrow-type")
+    elif _internal_type(old) == _internal_type(new) and _same_column_type(old, new, connection):
         return EITHER
-    return ambiguous(f"changes the type of {label}")
+    return ambiguous(f"changes the type of {label}", "change-type")
+
+
+def _same_column_type(old: Any, new: Any, connection: Any) -> bool:
+    """For fields of one internal type. MySQL's backend needs a connection to name a type, so the common case avoids it."""
+    standard = all(type(field).db_type is Field.db_type for field in (old, new)) and old.max_length == new.max_length
+    return (standard and _internal_type(old) not in ("", "DecimalField")) or bool(old.db_type(connection) == new.db_type(connection))
 
 
 def _capacity(field: Any) -> Tuple[str, Tuple[float, ...]]:

@@ -4,6 +4,7 @@ A verdict depends only on the migration files and the settings, never on what is
 steps that remain after a takeover must equal those that the parties agreed on.
 """
 
+import enum
 import os
 from functools import cached_property
 from typing import Any, Dict, List, Optional, Set, Tuple, Union
@@ -14,7 +15,20 @@ from ..lint.program import Failed
 from .config import OVERRIDE, Config, Key, is_third_party, parse_stage
 from .operations import Judge
 from .sql import judge_sql, sql_of
-from .verdict import Kind, Verdict, ambiguous, combine, given, pre
+from .verdict import EITHER, Kind, Verdict, ambiguous, combine, given, pre
+
+# Attributes that makemigrations writes into a migration's class.
+GENERATED = "generated_stage"  # while it equals the stage attribute, the author has not chosen that stage
+QUESTION = "stage_question"  # why the migration has no stage
+
+
+class Origin(enum.Enum):
+    """Where a migration's stage comes from. Only the author's choice answers a question."""
+
+    AUTHOR = enum.auto()
+    MAKEMIGRATIONS = enum.auto()
+    INFERENCE = enum.auto()
+    THIRD_PARTY_FALLBACK = enum.auto()
 
 
 def remedy(key: Key) -> str:
@@ -29,54 +43,81 @@ class Inference:
     """For the graph of one MigrationLoader. Raises ConfigurationError for an invalid setting or ``stage`` attribute."""
 
     def __init__(self, loader: Any, connection: Any, program: str = "") -> None:
-        self._loader, self._connection = loader, connection
+        self.graph, self.connection, self._unmigrated_apps = loader.graph, connection, loader.unmigrated_apps
         self._program = program or os.environ.get("SYZYGY") or "syzygy"
         self.config = Config()
 
     def declared(self, key: Key) -> Optional[Verdict]:
         """The stage that the migration or the settings prescribe, if any."""
-        stage = getattr(self._loader.graph.nodes[key], "stage", None)
+        stage = getattr(self.graph.nodes[key], "stage", None)
         if stage is None:
             return self.config.override(key)
         return given(parse_stage(stage, f"the stage of {'.'.join(key)}"), "declares its stage")
 
     def verdict(self, key: Key) -> Verdict:
+        return self._decide(key)[0]
+
+    def origin(self, key: Key) -> Origin:
+        return self._decide(key)[1]
+
+    def _decide(self, key: Key) -> Tuple[Verdict, Origin]:
         declared = self.declared(key)
         if declared:
-            return declared
+            migration = self.graph.nodes[key]
+            is_generated = getattr(migration, GENERATED, None) is not None and getattr(migration, GENERATED) == getattr(
+                migration, "stage", None
+            )
+            return declared, Origin.MAKEMIGRATIONS if is_generated else Origin.AUTHOR
         if self.lacks_program(key):  # no fallback: the stage must not differ between machines with and without the program
-            return ambiguous(f"runs SQL, and the syzygy program is needed to analyse it ({self._of_sql})")
+            return ambiguous(f"runs SQL, and the syzygy program is needed to analyse it ({self._of_sql})"), Origin.INFERENCE
         inferred = self._of_operations[key]
-        if sql_of(self._loader.graph.nodes[key]) and isinstance(self._of_sql, dict):
-            inferred = combine([inferred, self._of_sql[key]])
+        if sql_of(self.graph.nodes[key]):
+            inferred = combine([inferred, self.of_sql(key)])
             if inferred.kind is Kind.EITHER:  # new code may need it all the same, as with a view that gains a column
                 inferred = pre("runs SQL that is compatible with old code")
-        return (self.config.fallback(key) if inferred.kind is Kind.AMBIGUOUS else None) or inferred
+        if inferred.kind is Kind.AMBIGUOUS:
+            for fallback, origin in (
+                (self.config.fallback, Origin.AUTHOR),
+                (self.config.third_party_fallback, Origin.THIRD_PARTY_FALLBACK),
+            ):
+                if verdict := fallback(key):
+                    return verdict, origin
+            inferred = inferred._replace(why=getattr(self.graph.nodes[key], QUESTION, None) or inferred.why)
+        return inferred, Origin.INFERENCE
+
+    def of_sql(self, key: Key) -> Verdict:
+        """Of the migration's RunSQL alone."""
+        has_sql = bool(sql_of(self.graph.nodes[key]))
+        return self._of_sql[key] if has_sql and isinstance(self._of_sql, dict) else EITHER
 
     def lacks_program(self, key: Key) -> bool:
-        return not self.declared(key) and bool(sql_of(self._loader.graph.nodes[key])) and isinstance(self._of_sql, Failed)
+        return not self.declared(key) and bool(sql_of(self.graph.nodes[key])) and isinstance(self._of_sql, Failed)
+
+    def empty_state(self) -> ProjectState:
+        return ProjectState(real_apps=self._unmigrated_apps)
 
     @cached_property
-    def _ordered(self) -> List[Any]:
-        graph = self._loader.graph
+    def ordered(self) -> List[Any]:
+        """Every migration, after its dependencies."""
+        graph = self.graph
         keys = dict.fromkeys(key for leaf in graph.leaf_nodes() for key in graph.forwards_plan(leaf))
         return [graph.nodes[key] for key in keys]
 
     @cached_property
     def _of_sql(self) -> Union[Dict[Key, Verdict], Failed]:
         try:
-            return judge_sql(self._ordered, self._connection.vendor, self._program)
+            return judge_sql(self.ordered, self.connection.vendor, self._program)
         except Failed as error:
             return error
 
     @cached_property
     def _of_operations(self) -> Dict[Key, Verdict]:
-        state = ProjectState(real_apps=self._loader.unmigrated_apps)
+        state = self.empty_state()
         verdicts: Dict[Key, Verdict] = {}
         initial_models: Dict[str, Set[Tuple[str, str]]] = {}  # an app with circular dependencies has several initial migrations
-        for migration in self._ordered:
+        for migration in self.ordered:
             app = migration.app_label
-            judge = Judge(state, self._connection, initial_models.pop(app, ()) if migration.initial else ())
+            judge = Judge(state, self.connection, initial_models.pop(app, ()) if migration.initial else ())
             verdicts[app, migration.name] = combine([judge.apply(app, operation) for operation in migration.operations])
             initial_models[app] = judge.new_models if migration.initial else set()
         return verdicts

@@ -2,16 +2,18 @@
 
 The rules are those of SQL migrations (docs/stages.md): old code must survive pre-deploy changes, and new code must work both before and
 after post-deploy changes. RunSQL is judged in :mod:`.sql`.
+
+These stages are part of plan hashes, and must stay as released. A newly known danger belongs in :mod:`.reviewer`.
 """
 
 from typing import Any, Iterable, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
-from django.db.models import NOT_PROVIDED
+from django.db.models import NOT_PROVIDED, CheckConstraint
 
 from .config import parse_stage
-from .fields import column, db_default, judge_addition, judge_alteration
+from .fields import alterations, column, db_default, judge_addition
 from .verdict import EITHER, Verdict, ambiguous, combine, given, post, pre
 
 # By class name: some exist only in newer versions of Django, and importing those of django.contrib.postgres needs a driver.
@@ -32,6 +34,11 @@ def model_of(operation: Any) -> Optional[str]:
     return name.lower() if isinstance(name, str) else None
 
 
+def advance(state: ProjectState, app: str, operation: Any) -> None:
+    operation.state_forwards(app, state)
+    state.__dict__.pop("apps", None)  # if a custom operation rendered the models, every later one would render them again
+
+
 class Judge:
     """Judges, in order, operations that are released together, and applies each to `state`."""
 
@@ -43,8 +50,7 @@ class Judge:
 
     def apply(self, app: str, operation: Any) -> Verdict:
         verdict = self._judge(app, operation, self.state)
-        operation.state_forwards(app, self.state)
-        self.state.__dict__.pop("apps", None)  # if a custom operation rendered the models, every later one would render them again
+        advance(self.state, app, operation)
         return verdict
 
     def _judge(self, app: str, operation: Any, state: ProjectState) -> Verdict:
@@ -64,14 +70,14 @@ class Judge:
         model = model_of(operation) or ""
         if isinstance(operation, migrations.CreateModel):
             self.new_models.add((app, model))
-            return pre(f"creates model {model}") if _has_table(operation.options) else EITHER
+            return pre(f"creates model {model}", "late-addition") if has_table(operation.options) else EITHER
         if (app, model) in self.new_models:
             if isinstance(operation, migrations.RenameModel):
                 self.new_models.add((app, operation.new_name_lower))
-            return pre(f"changes the new model {model}")
+            return pre(f"changes the new model {model}", "late-addition")
         verdict = None
         if (app, model) in state.models:
-            verdict = self._judge_change(app, model, operation, state) if _has_table(state.models[app, model].options) else EITHER
+            verdict = self._judge_change(app, model, operation, state) if has_table(state.models[app, model].options) else EITHER
         return verdict or ambiguous(f"contains {type(operation).__name__}, whose effect cannot be inferred")
 
     def _judge_separate(self, app: str, operation: Any, state: ProjectState) -> Verdict:
@@ -88,13 +94,17 @@ class Judge:
         if isinstance(operation, migrations.operations.fields.FieldOperation):
             return self._judge_field(app, model, operation, state.models[app, model].fields.get(operation.name))
         if isinstance(operation, migrations.DeleteModel):
-            return post(f"deletes model {model}")
+            return post(f"deletes model {model}", "drop-table")
         if isinstance(operation, migrations.RenameModel):
             keeps_names = options.get("db_table") and not _in_many_to_many(app, model, state)
-            return EITHER if keeps_names else _renames(f"model {model}")
+            return EITHER if keeps_names else _renames(f"model {model}", "rename-table")
         if isinstance(operation, migrations.AlterModelTable):
             default = f"{app}_{model}"
-            return EITHER if (operation.table or default) == (options.get("db_table") or default) else _renames(f"the table of {model}")
+            return (
+                EITHER
+                if (operation.table or default) == (options.get("db_table") or default)
+                else _renames(f"the table of {model}", "rename-table")
+            )
         if isinstance(operation, migrations.AddIndex):
             name = operation.index.name
             return post(f"replaces index {name}") if name in self._removed_indexes else pre(f"adds index {name}")
@@ -105,7 +115,8 @@ class Judge:
             constraint = operation.constraint
             on_null = any((app, model, name) in self._null_fields for name in getattr(constraint, "fields", ()))
             satisfied = on_null and getattr(constraint, "nulls_distinct", None) is not False
-            return (pre if satisfied else post)(f"adds constraint {constraint.name}")
+            why, rule = f"adds constraint {constraint.name}", "new-check" if isinstance(constraint, CheckConstraint) else "new-unique"
+            return pre(why) if satisfied else post(why, rule)
         if isinstance(operation, migrations.RemoveConstraint):
             return post(f"removes constraint {operation.name}")
         if isinstance(operation, (migrations.AlterUniqueTogether, migrations.AlterIndexTogether)):
@@ -115,7 +126,8 @@ class Judge:
         if isinstance(operation, migrations.AlterOrderWithRespectTo):
             if bool(operation.order_with_respect_to) == bool(options.get("order_with_respect_to")):
                 return EITHER
-            return ambiguous(f"{'adds' if operation.order_with_respect_to else 'removes'} the NOT NULL column _order of {model}")
+            action, rule = ("adds", "add-not-null-column") if operation.order_with_respect_to else ("removes", "drop-not-null-column")
+            return ambiguous(f"{action} the NOT NULL column _order of {model}", rule)
         return None
 
     def _judge_field(self, app: str, model: str, operation: Any, old: Any) -> Optional[Verdict]:
@@ -126,21 +138,21 @@ class Judge:
                 self._null_fields.add((app, model, operation.name))
             return judge_addition(field, label)
         if isinstance(operation, migrations.RemoveField):
-            return post(f"removes field {label}")
+            return post(f"removes field {label}", "drop-column")
         if isinstance(operation, migrations.AlterField) and old is not None:
-            return judge_alteration(old, operation.field, operation.name, label, self._connection)
+            return combine(alterations(old, operation.field, operation.name, label, self._connection).values())
         if isinstance(operation, migrations.RenameField) and old is not None:
             moves_table = old.many_to_many and not (old.db_table or old.remote_field.through)
             keeps_names = column(old, operation.old_name) == column(old, operation.new_name) and not moves_table
-            return EITHER if keeps_names else _renames(f"field {label}")
+            return EITHER if keeps_names else _renames(f"field {label}", "rename-column")
         return None
 
 
-def _renames(what: str) -> Verdict:
-    return ambiguous(f"renames {what}, and old and new code need different names")
+def _renames(what: str, rule: str) -> Verdict:
+    return ambiguous(f"renames {what}, and old and new code need different names", rule)
 
 
-def _has_table(options: Any) -> bool:
+def has_table(options: Any) -> bool:
     return bool(options.get("managed", True) and not options.get("proxy"))
 
 

@@ -6,7 +6,8 @@
 - :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
 """
 
-from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Type
+import itertools
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple, Type
 
 from django.apps import apps
 from django.core.management.base import BaseCommand, CommandParser
@@ -16,9 +17,11 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.loader import MigrationLoader
 
 from ..errors import SyzygyError
+from ..kept_defaults import keeping_defaults
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
-from .config import OVERRIDE, Key, uses_django_syzygy
-from .inference import Inference, remedy
+from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
+from .findings import Finding, review_release
+from .inference import Inference, Origin, remedy
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
 
@@ -54,9 +57,10 @@ def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
     if any(_key(migration) not in loader.graph.nodes for migration, _ in plan):  # the target is inside a squashed migration
         loader = MigrationLoader(connection, replace_migrations=False)
     inference = Inference(loader, connection)
+    unsafe = _unsafe(inference, loader, {_key(migration) for migration, backward in plan if not backward})
+    known = set(loader.graph.nodes) - unsafe
     return [
-        STEP_STAGES[_directed(inference, migration, backward).kind] if _key(migration) in loader.graph.nodes else UNKNOWN
-        for migration, backward in plan
+        STEP_STAGES[_directed(inference, migration, backward).kind] if _key(migration) in known else UNKNOWN for migration, backward in plan
     ]
 
 
@@ -70,39 +74,35 @@ def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
     if uses_django_syzygy():
         return {".".join(key): _stage_in_django_syzygy(graph.nodes[key], False) for key in pending}
     inference = Inference(loader, connection)
+    unsafe = _unsafe(inference, loader, set(pending))
     stages: Dict[Key, str] = {}
     for key in pending:
-        kind = inference.verdict(key).kind
+        kind = Kind.AMBIGUOUS if key in unsafe else inference.verdict(key).kind
         deferred = kind is Kind.EITHER and any(stages.get(parent.key) == POST_DEPLOY for parent in graph.node_map[key].parents)
         stages[key] = POST_DEPLOY if deferred else STEP_STAGES[kind]
     return {".".join(key): stage for key, stage in stages.items()}
 
 
-def pre_deploy_executor(base: Type[MigrationExecutor] = MigrationExecutor) -> Type[MigrationExecutor]:
-    """An executor that plans only the pre-deploy steps, or raises :class:`AmbiguousPlan`.
+def pre_deploy_executor(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]) -> Type[MigrationExecutor]:
+    """An executor that plans only the pre-deploy steps, or raises :class:`AmbiguousPlan`. Without `warn`, it does not judge the release.
 
-    Use one class for a whole command. It remembers which apps were new when it first planned, so that a party that takes over in the
-    middle of a first deployment plans the same remaining steps.
+    Use one class for a whole command. It judges the release, and notes which apps are new, only when it first plans. A party that takes over
+    in the middle of a deployment therefore plans the same remaining steps.
     """
 
-    class PreDeployExecutor(base):
+    class PreDeployExecutor(keeping_defaults(base)):  # type: ignore[misc]
         unused: Optional[_Unused] = None
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
             if clean_start or not plan:
                 return plan
-            unused = PreDeployExecutor.unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
-            if unused.database:
-                return plan
-            inference = Inference(self.loader, self.connection)
-            verdicts = [
-                pre("belongs to a new app")
-                if migration.app_label in unused.apps and not inference.declared(_key(migration))
-                else _directed(inference, migration, backward)
-                for migration, backward in plan
-            ]
-            return _pre_deploy_part(self.loader.graph, plan, verdicts)
+            unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
+            if not unused.database:
+                is_first = PreDeployExecutor.unused is None
+                plan = _pre_deploy_plan(Inference(self.loader, self.connection), self.loader, plan, unused, warn if is_first else None)
+            PreDeployExecutor.unused = unused
+            return plan
 
     return PreDeployExecutor
 
@@ -117,7 +117,7 @@ class PreDeployOption(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> Any:
         original = django_migrate.MigrationExecutor  # Django's command has no other hook for its executor
         if options.get("pre_deploy"):
-            django_migrate.MigrationExecutor = pre_deploy_executor(original)
+            django_migrate.MigrationExecutor = pre_deploy_executor(original, lambda text: self.stderr.write(f"syzygy: warning: {text}"))
         try:
             return super().handle(*args, **options)
         finally:
@@ -155,7 +155,62 @@ def _unused(loader: Any, connection: Any) -> _Unused:
     return _Unused(not tables and not in_use, set(loader.migrated_apps) - in_use - may_change_other_tables)
 
 
-def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> DjangoPlan:
+def _findings(inference: Inference, loader: Any, pending: Set[Key], unused: _Unused) -> List[Finding]:
+    if unused.database or not pending:
+        return []
+    return [one for one in review_release(inference, set(loader.applied_migrations), pending) if one.key[0] not in unused.apps]
+
+
+def _unsafe(inference: Inference, loader: Any, pending: Set[Key]) -> Set[Key]:
+    """The migrations that must not pass the release gate as pre-deploy: their author did not choose that stage, and old code may fail."""
+    unconfirmed = {
+        key
+        for key in pending & set(loader.graph.nodes)
+        if inference.origin(key) in (Origin.MAKEMIGRATIONS, Origin.THIRD_PARTY_FALLBACK) and inference.verdict(key).kind is Kind.PRE_DEPLOY
+    }
+    findings = _findings(inference, loader, pending, _unused(loader, inference.connection)) if unconfirmed else []
+    return unconfirmed & {one.key for one in findings if one.refuses}
+
+
+def _pre_deploy_plan(
+    inference: Inference, loader: Any, plan: DjangoPlan, unused: _Unused, warn: Optional[Callable[[str], None]]
+) -> DjangoPlan:
+    pending = {_key(migration) for migration, backward in plan if not backward}
+    findings = _findings(inference, loader, pending, unused) if warn else []
+    verdicts = [
+        pre("belongs to a new app")
+        if migration.app_label in unused.apps and not _has_authors_stage(inference, _key(migration))
+        else _directed(inference, migration, backward)
+        for migration, backward in plan
+    ]
+    steps, problems = _pre_deploy_part(loader.graph, plan, verdicts)
+    problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
+    if problems:
+        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *problems]))
+    guessed = [key for key in sorted(pending) if key[0] not in unused.apps and inference.origin(key) is Origin.THIRD_PARTY_FALLBACK]
+    if warn:
+        for text in _described(findings):
+            warn(text)
+        if guessed:
+            warn(
+                f"these migrations take their stage from {THIRD_PARTY_FALLBACK}: {', '.join('.'.join(key) for key in guessed)}.\n"
+                f"hint: To choose another stage, add the migration to {OVERRIDE}."
+            )
+    return steps
+
+
+def _has_authors_stage(inference: Inference, key: Key) -> bool:
+    return inference.declared(key) is not None and inference.origin(key) is Origin.AUTHOR
+
+
+def _described(findings: List[Finding]) -> Iterator[str]:
+    """Findings that share a hint are listed above it."""
+    for hint, group in itertools.groupby(findings, Finding.hint):
+        yield "\n".join([*(f"{'.'.join(one.key)} {one.summary()}." for one in group), f"hint: {hint}"])
+
+
+def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> Tuple[DjangoPlan, List[str]]:
+    """The steps, and the problems that prevent applying them."""
     steps: DjangoPlan = []
     problems: List[str] = []
     held_by: Dict[Key, Tuple[Any, Verdict]] = {}  # for each skipped migration, the post-deploy one that it waits for
@@ -173,14 +228,21 @@ def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> D
             held_by[key] = blocker
         else:
             problems.append(_wrong_order(migration, verdict, *blocker))
-    if problems:
-        raise AmbiguousPlan("\n".join(["the pre-deploy migrations cannot be determined; nothing was applied", *problems]))
-    return steps
+    return steps, problems
 
 
 def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict) -> str:
+    if is_third_party(blocker.app_label):
+        hint = (
+            f'If old code can live with that migration, add "{blocker}": '
+            f'"pre_deploy" to {OVERRIDE}. Otherwise, stop the old release and run migrate without --pre-deploy.'
+        )
+    else:
+        hint = (
+            f"Ship {blocker} in an earlier release, reorder the two migrations, or give both the same stage with the stage attribute "
+            f"or {OVERRIDE}. If no old code is running, run migrate without --pre-deploy."
+        )
     return (
         f"detail: {migration} is pre-deploy (it {verdict.why}), but must run after {blocker}, which is post-deploy (it {its_verdict.why}).\n"
-        f"hint: Ship {blocker} in an earlier release, reorder the two migrations, or give both the same stage with the stage attribute "
-        f"or {OVERRIDE}. If no old code is running, run migrate without --pre-deploy."
+        f"hint: {hint}"
     )

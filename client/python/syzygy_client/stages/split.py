@@ -1,10 +1,13 @@
-"""Divides the migrations that ``makemigrations`` detected into pre-deploy migrations, followed by post-deploy migrations.
+"""Divides the migrations that ``makemigrations`` detected into pre-deploy migrations, those that need a decision, and post-deploy ones.
 
-Post-deploy operations move behind all others, and keep their order. Ambiguous operations stay in the pre-deploy migrations, where the
-system check reports them.
+Operations change their order only if their footprints do not conflict. A pre-deploy migration does not depend on a waiting post-deploy
+migration unless it has to. The app's last new migration does, so that the graph keeps one leaf.
 """
 
-from typing import Any, Dict, List, NamedTuple, Set, Tuple
+import copy
+import enum
+from dataclasses import dataclass
+from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
 from django.db import migrations
 from django.db.migrations.autodetector import MigrationAutodetector
@@ -12,45 +15,53 @@ from django.db.migrations.state import ProjectState
 
 from . import Stage
 from .config import Key
-from .fields import column
-from .halves import split_addition, split_removal
-from .operations import Judge, model_of
-from .verdict import Kind, combine
+from .footprints import Footprint, footprint
+from .halves import AskDefault, Halves
+from .inference import Inference
+from .operations import advance
+from .reviewer import Reviewer
+from .verdict import UNKNOWN_EFFECT, Kind, Verdict, ambiguous
+from .waiting import Waiting
 
 Changes = Dict[str, List[Any]]  # new migrations by app, in order
 
 
-class CannotSplit(Exception):
-    """An operation that has to run before the deployment needs one that has to run after it."""
+class Staged(NamedTuple):
+    """A new migration. It has a stage, or a question, or neither if it does not change the database."""
+
+    migration: Any
+    stage: Optional[Stage] = None
+    question: str = ""  # continues "it ..."
+    waits_for: Tuple[Key, ...] = ()  # existing post-deploy migrations that have to be applied before this pre-deploy one
 
 
-class _Parts(NamedTuple):
-    original: Any
-    early: List[Any]
-    late: List[Any]
-    ambiguous: bool  # one of the early operations is
+class _Group(enum.IntEnum):
+    EARLY = 0
+    UNDECIDED = 1
+    LATE = 2
 
 
-def split(changes: Changes, state: ProjectState, connection: Any, name: str = "") -> Changes:
-    """`state` is the one before the changes, and `name` that of ``--name``. Neither `changes` nor `state` is modified.
+@dataclass
+class _Step:
+    original: Any  # the detected migration
+    operation: Any
+    verdict: Verdict
+    footprint: Footprint
+    follows: List[Key]  # the waiting migrations that it conflicts with
+    is_needed_early: bool = False
+    group: _Group = _Group.EARLY
 
-    A returned migration has a ``stage`` attribute if its stage cannot be inferred from the migration alone.
-    """
-    ordered = _in_order(changes)
-    final = state.clone()
-    for migration in ordered:
-        migration.mutate_state(final, preserve=False)
-    parts = _divide(ordered, Judge(state.clone(), connection), final)
-    result = _assemble(parts, name)
-    state = state.clone()
-    for migration, stage in result:
-        judge = Judge(state, connection)
-        inferred = combine([judge.apply(migration.app_label, operation) for operation in migration.operations])
-        if stage and inferred.kind not in (Kind[stage.name], Kind.EITHER) and not migration.initial:
-            migration.stage = stage  # it changes a model that an earlier one of these migrations creates
-    if state.models != final.models:
-        raise CannotSplit("running the post-deploy operations last would produce different models")
-    return {app: [migration for migration, _ in result if migration.app_label == app] for app in changes}
+
+def split(changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "") -> List[Staged]:
+    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified."""
+    waiting, ordered = Waiting(inference), _with_tables_named_first(_in_order(changes))
+    final = _after(waiting.state, ordered)
+    steps = _steps(ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection)
+    _assign_groups(steps)
+    result = _Assembly(waiting, name).of(ordered, steps)
+    if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
+        return [Staged(migration, question="could not be split: the parts would produce different models") for migration in ordered]
+    return result
 
 
 def _key(migration: Any) -> Key:
@@ -58,96 +69,142 @@ def _key(migration: Any) -> Key:
 
 
 def _in_order(changes: Changes) -> List[Any]:
-    waiting = {_key(migration): migration for app in sorted(changes) for migration in changes[app]}
+    """The autodetector has ruled out cycles."""
+    left = {_key(migration): migration for app in sorted(changes) for migration in changes[app]}
     ordered: List[Any] = []
-    while waiting:
-        ready = [key for key, migration in waiting.items() if not any(tuple(one) in waiting for one in migration.dependencies)]
-        if not ready:
-            raise CannotSplit("the new migrations would have a circular dependency")
-        ordered += [waiting.pop(key) for key in ready]
+    while left:
+        ready = [key for key, migration in left.items() if not any(tuple(one) in left for one in migration.dependencies)]
+        ordered += [left.pop(key) for key in ready or list(left)]
     return ordered
 
 
-def _divide(ordered: List[Any], judge: Judge, final: ProjectState) -> List[_Parts]:
-    parts: List[_Parts] = []
-    postponed: Dict[Tuple[str, ...], Any] = {}  # the operations that have moved, by what they change
+def _after(state: ProjectState, ordered: List[Any]) -> ProjectState:
+    state = state.clone()
+    for migration in ordered:
+        for operation in migration.operations:
+            advance(state, migration.app_label, operation)
+    return state
+
+
+def _comparable(state: ProjectState) -> Dict[Key, Any]:
+    """Fields are compared by their arguments, because some contain other fields. The order of indexes and constraints does not matter."""
+    deconstruct = MigrationAutodetector(state, state).deep_deconstruct
+
+    def options(model: Any) -> Dict[str, Any]:
+        by_name = {kind: {one.name: one for one in model.options.get(kind, ())} for kind in ("indexes", "constraints")}
+        return {name: value for name, value in {**model.options, **by_name}.items() if value}
+
+    return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
+
+
+def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, ask_default: AskDefault, connection: Any) -> List[_Step]:
+    halves, steps = Halves(reviewer, connection, ask_default), []
     for migration in ordered:
         app = migration.app_label
-        early: List[Any] = []
-        late: List[Any] = []
-        ambiguous = False
-        for operation in (half for whole in migration.operations for half in halves_of(app, whole, judge, final)):
-            subjects = _subjects(app, operation, judge.state)
-            kind = judge.apply(app, operation).kind
-            needed = next((postponed[one] for one in sorted(subjects) if one in postponed), None)
-            if kind is Kind.POST_DEPLOY:
-                late.append(operation)
-                postponed.update(dict.fromkeys(subjects, operation))
-            elif needed:
-                raise CannotSplit(f'"{operation.describe()}" must follow "{needed.describe()}", which is post-deploy')
-            else:
-                early.append(operation)
-                ambiguous |= kind is Kind.AMBIGUOUS
-        parts.append(_Parts(migration, early, late, ambiguous))
-    return parts
+        for whole in migration.operations:
+            for operation, verdict in halves.of(app, whole):
+                touched = footprint(app, operation, reviewer.state)
+                steps.append(_Step(migration, operation, verdict, touched, waiting.conflicts(touched)))
+            advance(reviewer.state, app, whole)
+    return steps
 
 
-def halves_of(app: str, operation: Any, judge: Judge, final: ProjectState) -> List[Any]:
-    model = (app, model_of(operation))
-    if model in judge.new_models or model not in final.models:  # only one of the two releases writes to the table
-        return [operation]
-    if type(operation) is migrations.AddField:
-        return split_addition(operation)
-    if type(operation) is migrations.RemoveField:
-        return split_removal(operation, judge.state.models[model].fields[operation.name])
-    return [operation]
+def _with_tables_named_first(ordered: List[Any]) -> List[Any]:
+    """Django renames a model and its table, and then applies db_table. In the other order, a table that keeps its name is not touched."""
+    ordered = [copy.copy(migration) for migration in ordered]
+    for migration in ordered:
+        migration.operations = list(migration.operations)
+    found = [(migration, operation) for migration in ordered for operation in migration.operations]
+    renames = {(owner.app_label, one.new_name_lower): (owner, one) for owner, one in found if type(one) is migrations.RenameModel}
+    for migration, naming in found:
+        if type(naming) is migrations.AlterModelTable and naming.table and (migration.app_label, naming.name_lower) in renames:
+            owner, rename = renames[migration.app_label, naming.name_lower]
+            migration.operations.remove(naming)
+            owner.operations.insert(owner.operations.index(rename), migrations.AlterModelTable(rename.old_name_lower, naming.table))
+    return ordered
 
 
-def _subjects(app: str, operation: Any, state: ProjectState) -> Set[Tuple[str, ...]]:
-    """The names that the operation takes or frees. Two operations that share one must keep their order."""
-    model = model_of(operation) or ""
-    known = state.models.get((app, model))
-    if isinstance(operation, (migrations.CreateModel, migrations.DeleteModel, migrations.AlterModelTable)):
-        options = getattr(operation, "options", known.options if known else {})
-        table = getattr(operation, "table", options.get("db_table")) or f"{app}_{model}"
-        indexes = (*options.get("indexes", ()), *options.get("constraints", ()))
-        bases = (base.lower().split(".") for base in getattr(operation, "bases", ()) if isinstance(base, str))
-        inherited = (("field", *base, name) for base in bases for name, _ in operation.fields)  # must be gone from the parent
-        return {("model", app, model), ("relation", table), *(("relation", one.name) for one in indexes), *inherited}
-    subjects: Set[Tuple[str, ...]] = set()
-    if isinstance(operation, (migrations.RemoveIndex, migrations.RemoveConstraint, migrations.RenameField)):
-        subjects.add(("indexed fields", app, model))  # an index refers to its fields by name
-    if isinstance(operation, migrations.operations.fields.FieldOperation):
-        fields = (operation.field, known.fields.get(operation.name) if known else None)
-        columns = (column(field, operation.name) for field in fields if field is not None)
-        subjects.update(("field", app, model, name) for name in (operation.name, getattr(operation, "new_name", None), *columns) if name)
-    if isinstance(operation, migrations.operations.models.IndexOperation):
-        named = getattr(operation, "index", None) or getattr(operation, "constraint", None) or operation
-        subjects.update(("relation", name) for name in (getattr(named, "name", None), getattr(named, "new_name", None)) if name)
-    return subjects
+def _assign_groups(steps: List[_Step]) -> None:
+    for number, step in reversed(list(enumerate(steps))):
+        needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
+        step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
+    for number, step in enumerate(steps):
+        before = [earlier for earlier in steps[:number] if earlier.footprint.conflicts(step.footprint)]
+        last = max(before, key=lambda earlier: earlier.group, default=None)
+        step.group = max(_own_group(step), last.group if last else _Group.EARLY)
+        if last and step.group is _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
+            why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
+            step.verdict = ambiguous(why, step.verdict.rule)
 
 
-def _assemble(parts: List[_Parts], name: str) -> List[Tuple[Any, Any]]:
-    """The migrations in order, each with its stage, or None if that is ambiguous."""
-    result: List[Tuple[Any, Any]] = []
-    latest: Dict[str, Any] = {}  # by app
-    numbers: Dict[str, int] = {}
-    replacements: Dict[Key, List[Any]] = {}  # the dependencies that take the place of one on an original migration
-    for stage in Stage:
-        for original, early, late, ambiguous in parts:
-            app, operations = original.app_label, early if stage is Stage.PRE_DEPLOY else late
-            number = numbers.setdefault(app, MigrationAutodetector.parse_number(original.name) or 1)
-            needs = [one for needed in original.dependencies for one in replacements.get(tuple(needed), [needed])]
-            if app in latest:
-                needs = [_key(latest[app]), *(one for one in needs if one[0] != app)]
-            needs = list(dict.fromkeys(needs))
-            if not operations and (late or stage is Stage.POST_DEPLOY):
-                replacements[_key(original)] = needs
-                continue
-            migration = migrations.Migration("", app)
-            migration.operations, migration.dependencies = operations, needs
-            migration.initial = original.initial if stage is Stage.PRE_DEPLOY else None
-            migration.name = f"{number:04}_{name or migration.suggest_name()[:100]}"
-            numbers[app], latest[app], replacements[_key(original)] = number + 1, migration, [_key(migration)]
-            result.append((migration, None if ambiguous and stage is Stage.PRE_DEPLOY else stage))
-    return result
+def _own_group(step: _Step) -> _Group:
+    if step.verdict.kind is Kind.AMBIGUOUS:  # an unknown operation may be needed by any later one
+        return _Group.EARLY if step.verdict.rule == UNKNOWN_EFFECT else _Group.UNDECIDED
+    can_wait = bool(step.follows) and not step.is_needed_early
+    return _Group.LATE if step.verdict.kind is Kind.POST_DEPLOY or can_wait else _Group.EARLY
+
+
+class _Assembly:
+    """Builds the migrations: for each group in turn, one from the operations of each detected migration."""
+
+    def __init__(self, waiting: Waiting, name: str) -> None:
+        self._waiting, self._name = waiting, name
+        self._result: List[Staged] = []
+        self._numbers: Dict[str, int] = {}  # by app, as are the next two
+        self._latest: Dict[str, Any] = {}
+        self._loose_leaves: Dict[str, List[Key]] = {}  # the previous leaf, until a new migration depends on it
+        self._replacements: Dict[Key, List[Any]] = {}  # the dependencies that take the place of one on a detected migration
+
+    def of(self, ordered: List[Any], steps: List[_Step]) -> List[Staged]:
+        for original in ordered:
+            if original.app_label not in self._numbers:
+                self._numbers[original.app_label] = MigrationAutodetector.parse_number(original.name) or 1
+                self._loose_leaves[original.app_label] = [one for one in original.dependencies if one[0] == original.app_label]
+        for group in _Group:
+            for original in ordered:
+                self._add(original, group, [step for step in steps if step.original is original and step.group is group])
+        for app, leaves in self._loose_leaves.items():
+            if leaves and app in self._latest:
+                joined = self._latest[app]
+                self._result.append(Staged(self._migration(app, [], [*leaves, _key(joined)], f"merge_{joined.name.partition('_')[2]}")))
+        return self._result
+
+    def _add(self, original: Any, group: _Group, steps: List[_Step]) -> None:
+        app = original.app_label
+        needs = [one for needed in original.dependencies for one in self._replacements.get(tuple(needed), [needed])]
+        follows = list(dict.fromkeys(key for step in steps for key in step.follows))
+        if group is not _Group.LATE:
+            needs = self._waiting.avoiding(needs)
+        if app in self._latest:
+            loose = self._loose_leaves[app] if group is _Group.LATE else []
+            needs = [*loose, _key(self._latest[app]), *(one for one in needs if one[0] != app)]
+        for key in follows:
+            if not self._waiting.is_before(key, needs):
+                needs = [*(one for one in needs if one[0] != key[0] or not self._waiting.is_before(tuple(one), [key])), key]
+        needs = list(dict.fromkeys(needs))
+        if not steps:
+            self._replacements[_key(original)] = needs
+            return
+        initial = original.initial if group is _Group.EARLY else None
+        migration = self._migration(app, [step.operation for step in steps], needs, self._name, initial)
+        self._replacements[_key(original)] = [_key(migration)]
+        self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if not self._waiting.is_before(leaf, needs)]
+        waits_for = () if group is _Group.LATE else tuple(dict.fromkeys(self._waiting.reasons[key] for key in follows))
+        self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for))
+
+    def _migration(self, app: str, operations: List[Any], dependencies: List[Any], name: str, initial: Optional[bool] = None) -> Any:
+        migration = migrations.Migration("", app)
+        migration.operations, migration.dependencies, migration.initial = operations, dependencies, initial
+        migration.name = f"{self._numbers[app]:04}_{(name or migration.suggest_name())[:100]}"
+        self._numbers[app] += 1
+        self._latest[app] = migration
+        return migration
+
+
+def _stage_or_question(group: _Group, steps: List[_Step]) -> Tuple[Optional[Stage], str]:
+    questions = [step.verdict.why for step in steps if step.verdict.kind is Kind.AMBIGUOUS]
+    if questions or group is _Group.UNDECIDED:
+        return None, "; it also ".join(questions) or "depends on a migration that needs a decision"
+    if all(step.verdict.kind is Kind.EITHER for step in steps):
+        return None, ""
+    return (Stage.PRE_DEPLOY if group is _Group.EARLY else Stage.POST_DEPLOY), ""

@@ -5,6 +5,10 @@ from typing import Iterable, NamedTuple
 
 from . import Stage
 
+UNKNOWN_EFFECT = "stage-ambiguous"
+# These break a release for certain. The other rules raise a question.
+BREAKS = ("add-not-null-column", "drop-column", "drop-not-null-column", "drop-table", "late-addition", "rename-column", "rename-table")
+
 
 class Kind(enum.Enum):
     PRE_DEPLOY = "pre-deploy"
@@ -16,6 +20,7 @@ class Kind(enum.Enum):
 class Verdict(NamedTuple):
     kind: Kind
     why: str = ""  # continues "it ...", for example "removes field order.note"
+    rule: str = ""  # the lint rule that it violates in the other stage, or in both if it is ambiguous; empty if that is harmless
 
     def reverted(self) -> "Verdict":
         opposite = {Kind.PRE_DEPLOY: Kind.POST_DEPLOY, Kind.POST_DEPLOY: Kind.PRE_DEPLOY}.get(self.kind)
@@ -25,16 +30,16 @@ class Verdict(NamedTuple):
 EITHER = Verdict(Kind.EITHER)
 
 
-def pre(why: str) -> Verdict:
-    return Verdict(Kind.PRE_DEPLOY, why)
+def pre(why: str, rule: str = "") -> Verdict:
+    return Verdict(Kind.PRE_DEPLOY, why, rule)
 
 
-def post(why: str) -> Verdict:
-    return Verdict(Kind.POST_DEPLOY, why)
+def post(why: str, rule: str = "") -> Verdict:
+    return Verdict(Kind.POST_DEPLOY, why, rule)
 
 
-def ambiguous(why: str) -> Verdict:
-    return Verdict(Kind.AMBIGUOUS, why)
+def ambiguous(why: str, rule: str = UNKNOWN_EFFECT) -> Verdict:
+    return Verdict(Kind.AMBIGUOUS, why, rule)
 
 
 def given(stage: Stage, why: str) -> Verdict:

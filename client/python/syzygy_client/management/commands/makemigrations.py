@@ -1,14 +1,13 @@
-"""``manage.py makemigrations --lint``: what was just written, before ``syzygylint``. Migrations with errors are deleted, unless one wants them.
+"""``manage.py makemigrations``, which splits new migrations into stages and can lint them.
 
-Over django-syzygy's command where that is installed, so that its splitting into stages stays. ``MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS = True``
-is ``--lint`` always. Without django-syzygy, ``SYZYGY_STAGES = True`` splits the migrations into stages.
+If django-syzygy is installed, this command extends its command and leaves the splitting to it. Otherwise ``SYZYGY_STAGES = True`` turns
+splitting on. ``MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS = True`` implies ``--lint``.
 """
 
 import os
 from importlib import invalidate_caches
 from typing import Any, Dict, List, Set
 
-from django.apps import apps
 from django.conf import settings
 from django.core.management.base import CommandError, CommandParser
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
@@ -20,9 +19,11 @@ from syzygy_client.lint.project import Project
 from syzygy_client.lint.report import render
 from syzygy_client.lint.source import shown_path
 from syzygy_client.lint.sql import Key
+from syzygy_client.stages.checks import without_verdicts
+from syzygy_client.stages.config import enabled, uses_django_syzygy
 from syzygy_client.stages.writing import SplitsMigrations
 
-if apps.is_installed("syzygy"):
+if uses_django_syzygy():
     from syzygy.management.commands import makemigrations as base
 else:
     from django.core.management.commands import makemigrations as base
@@ -36,15 +37,29 @@ class Command(base.Command, SplitsMigrations):
         super().add_arguments(parser)
         parser.add_argument("--lint", action="store_true", help="Lint the new migrations, and delete those with errors.")
         add_shared(parser)
+        if not uses_django_syzygy():
+            parser.add_argument(
+                "--no-split",
+                "--disable-syzygy",
+                action="store_true",
+                dest="disable_syzygy",
+                help="Write the migrations as plain Django does.",
+            )
+
+    def check(self, *args: Any, **named: Any) -> None:
+        with without_verdicts():
+            super().check(*args, **named)
 
     def handle(self, *args: Any, **options: Any) -> None:
         self.lint = options if options["lint"] or getattr(settings, "MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS", False) else None
+        self.splits = enabled() and not options["empty"] and not options["disable_syzygy"]
         super().handle(*args, **options)
 
     def write_migration_files(self, changes: Dict[str, List[Any]], *more: Any, **named: Any) -> None:
-        changes = self.staged(changes)
+        changes = self.staged(changes) if self.splits else changes
         super().write_migration_files(changes, *more, **named)
-        self.write_stages(changes)
+        if enabled():
+            self.write_stages(changes)
         if self.lint is None or self.dry_run:
             return
         written: Dict[Key, Any] = {
@@ -64,7 +79,7 @@ class Command(base.Command, SplitsMigrations):
         if self.verbosity >= 1:
             self.stdout.write(render(report, "text", set()), ending="")
         bad = {key for key in written if any(one.severity == "error" and one.migration == ".".join(key) for one in report.shown())}
-        if bad and self.update:  # it holds what was there before, too
+        if bad and self.update:  # the files also contain earlier operations
             raise CommandError("the updated migrations have errors and were kept; fix them, or suppress their findings")
         if bad and not (self.interactive and InteractiveMigrationQuestioner()._boolean_input(QUESTION, False)):
             for key in _with_dependents(bad, written):

@@ -1,6 +1,6 @@
-"""``manage.py migrate --quorum N`` as a round of Syzygy: over django-syzygy's own command where that is installed, else over Django's.
+"""``manage.py migrate --quorum N`` as a Syzygy round. It extends django-syzygy's command if that is installed, and otherwise Django's.
 
-Without the setting ``SYZYGY`` (or the variable ``SYZYGY_TARGET``) it is the command that it stands on, unchanged.
+Without the setting ``SYZYGY`` (or the variable ``SYZYGY_TARGET``) it runs that command without a round or a fence.
 """
 
 import getpass
@@ -8,7 +8,8 @@ import os
 import socket
 import sys
 import time
-from typing import Any, Dict, Mapping, Optional, Sequence, Set, Tuple, Type
+from contextlib import nullcontext
+from typing import Any, Dict, Mapping, Optional, Sequence, Set, Tuple, Type, Union
 
 import django
 from django.apps import apps
@@ -23,12 +24,15 @@ from django.db.utils import DatabaseError, InterfaceError
 
 from syzygy_client import __version__, chain, rules
 from syzygy_client.compare import Claim, Snapshot, compare
-from syzygy_client.daemon import Daemon, Message, segment
+from syzygy_client.daemon import Daemon, Message, Trouble, segment
+from syzygy_client.database_defaults import preserving_defaults
+from syzygy_client.deployment import instances_of, why_unfinished
 from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
 from syzygy_client.executor import WAITING, DjangoPlan, Lost, Planned, Run, files_of, idle, limited, plan_of, planning, uses_transaction
-from syzygy_client.fence import Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
+from syzygy_client.fence import Busy, Changed, Claimed, FencedOut, Name, Target, Unfinished, words_of
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.join_fields import JoinFields
+from syzygy_client.kept_defaults import drop_kept_defaults, keeping_defaults, kept_columns
 from syzygy_client.manifest import manifest_of
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from syzygy_client.progress import Progress
@@ -36,6 +40,7 @@ from syzygy_client.release_check import record_release
 from syzygy_client.session import VOTES_UNKNOWN, Elected, GateClosed, Pending, RunRevoked, Session
 from syzygy_client.settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from syzygy_client.stages import config as stage_config
+from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.planning import PreDeployOption, pending_stages, pre_deploy_executor, step_stages
 from syzygy_client.step_guard import is_guarded
 
@@ -47,14 +52,14 @@ if _STAGED:
 else:
     _Base = type("_Base", (PreDeployOption, django_migrate.Command), {})
 
-LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options with which nothing is migrated
+LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options that apply no migration
 WAIT_POLL_SECONDS = 1.0
 VOTE_MAX = 365 * 86400.0
-CHANGES_MAX = 10  # that a migrate without a quorum plans anew for, without getting nearer to its end
+CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
 
 
 def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
-    """None: no rounds are wanted. The environment alone does not turn a project's barrier into rounds."""
+    """None if rounds are not configured. Environment variables alone do not switch a project from the quorum backend to rounds."""
     options = getattr(settings, ROUNDS, None)
     if options is None and (hasattr(settings, BARRIER) or not environ.get("SYZYGY_TARGET")):
         return None
@@ -64,7 +69,7 @@ def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
 
 
 def voting(options: Mapping[str, Any]) -> Message:
-    """What a join tells of it."""
+    """The fields of the join request for --vote and --hold."""
     out: Message = {}
     if options.get("vote"):
         out["voteFor"] = f"{duration_of('--vote-for', options['vote_for'], VOTE_MAX):.3f}s"
@@ -113,6 +118,11 @@ class Command(_Base):
     def handle(self, *args: Any, **options: Any) -> None:
         rounds = configured(os.environ)
         quorum = options.get("quorum") or 1
+        if rounds is None and quorum > 1 and not _STAGED and hasattr(settings, BARRIER):
+            raise ConfigurationError(
+                f"{BARRIER} is used only by django-syzygy, which is not installed. For --quorum {quorum}, replace it with "
+                f'{ROUNDS} = {{"url": "http://127.0.0.1:7410", "target": "orders-prod", "party": "eu-west"}}, which uses the Syzygy daemon'
+            )
         if rounds is None and quorum > 1 and not _STAGED:
             raise ConfigurationError(
                 f'--quorum {quorum} needs a target: {ROUNDS} = {{"target": "orders-prod", "party": "eu-west"}}, or SYZYGY_TARGET'
@@ -126,22 +136,41 @@ class Command(_Base):
             raise ConfigurationError(
                 "--wait and --ignore-gate cannot be combined with --quorum, --vote or --hold; remove one of the conflicting options"
             )
-        # Django's test runner makes its databases by this command, too; and a test that has a backend for its quorum keeps it.
+        # Django's test runner creates its databases with this command. A test with a quorum backend keeps using it.
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (_STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         if rounds is None or nested or any(options.get(name) for name in LOOKS_ONLY) or (in_test and not options.get("wait")):
             super().handle(*args, **options)
+            if not nested and _has_defaults_to_drop(options):
+                drop_kept_defaults(connections[options["database"]])
         elif options.get("wait"):
             _Waiter(self, options, rounds).wait()
-        elif quorum > 1 or about:
-            _Round(self, options, rounds, quorum).migrate()
         else:
-            alone = _Alone(self, options, rounds)
-            (_Round(self, options, rounds, 1) if alone.needs_gate() else alone).migrate()
+            way: Union[_Alone, _Round] = _Round(self, options, rounds, quorum) if quorum > 1 or about else _Alone(self, options, rounds)
+            if isinstance(way, _Alone) and way.needs_gate():
+                way = _Round(self, options, rounds, 1)
+            way.migrate()
+            if _has_defaults_to_drop(options):
+                way.drop_kept_defaults()
+
+    def execute(self, *args: Any, **options: Any) -> Any:
+        # A post-deploy migration must not lose the default of a column that a later one removes.
+        with preserving_defaults(connections[options["database"]]) if stage_config.enabled() else nullcontext():
+            return super().execute(*args, **options)
+
+    def check(self, *args: Any, **named: Any) -> None:
+        with without_verdicts():
+            super().check(*args, **named)
+
+
+def _has_defaults_to_drop(options: Mapping[str, Any]) -> bool:
+    """Whether this command is the post-deploy stage of all apps, and defaults were kept for old code."""
+    is_partial = _STAGED or any(options.get(name) for name in ("pre_deploy", "app_label", "fake", *LOOKS_ONLY))
+    return not is_partial and bool(kept_columns(connections[options["database"]]))
 
 
 class _Migrate:
-    """What both ways have in common: Django's own command, asked and guarded."""
+    """Runs Django's command to get its plan, or to apply it under the fence."""
 
     def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings) -> None:
         self.command, self.options, self.rounds = command, options, rounds
@@ -149,30 +178,68 @@ class _Migrate:
         self.pre_deploy = options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
         self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
         if self.pre_deploy:
-            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor(self.executor)
+            warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
+            self.executor = PreDeployMigrationExecutor if _STAGED else pre_deploy_executor(self.executor, warn)
+        elif self.guards_old_code() and not _STAGED:
+            self.executor = keeping_defaults(self.executor)
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({_user()}@{socket.gethostname()})"
         self.release = str(options.get("release") or rounds.release or "")
-        self.loader: Any = None  # Django's, of the latest plan
+        self.loader: Any = None  # of the latest plan
         self.disk: Dict[Name, Any] = {}
         self.forward = not options.get("migration_name")  # a named migration with nothing pending may be a finished revert
         self.planned: DjangoPlan = []
         self.recorded: object = None
         self.unknown = UNKNOWN
+        self.stages: Dict[str, str] = {}  # as first planned: the remaining steps must keep their stages after a takeover
+        self.passed_gate = False
         self.target = Target.of(self.connection, rounds.application, self.target_name, self.names, self.blocked)
+
+    def guards_old_code(self) -> bool:
+        """Whether the release gate or a quorum, and not the command's place in a pipeline, tells when old code has stopped."""
+        options = self.options
+        asked = self.rounds.presence or options.get("release") or (options.get("quorum") or 1) > 1 or voting(options)
+        return bool(asked) and not options.get("ignore_gate", True)
+
+    def drop_kept_defaults(self) -> None:
+        """A default that stays does no harm, so an obstacle is only reported."""
+        try:
+            if self.plan() is not None:  # a vote leaves migrations pending
+                return
+            why = self._why_old_code_may_run()
+            if why is None:
+                with self.target.holding(None, self.rounds.lock_timeout) if self.target else nullcontext():
+                    drop_kept_defaults(self.connection)
+                return
+        except Busy:
+            why = "another process is migrating"
+        except (Trouble, SyzygyError) as error:
+            why = str(error)
+        except DatabaseError as error:
+            why = words_of(error)
+        self.say(
+            f"the database defaults that were kept for old code stay for now: {why}. A later migrate drops them; "
+            "migrate --ignore-gate does so at once"
+        )
+
+    def _why_old_code_may_run(self) -> Optional[str]:
+        if not self.guards_old_code():
+            return None
+        instances = instances_of(Daemon(self.rounds.link), self.target_name)
+        return why_unfinished(instances, self.release, self.options.get("quorum") or 1, "hold" in voting(self.options), self.passed_gate)
 
     def names(self, step: str) -> Tuple[Name, Tuple[Name, ...]]:
         app, _, name = step.partition(".")
         return (app, name), self._replaced((app, name))
 
     def _replaced(self, name: Name) -> Tuple[Name, ...]:
-        """Since Django 6.0 what is squashed may be squashed again, and the innermost ones count."""
+        """Since Django 6.0 a squashed migration can be squashed again, and the innermost migrations count."""
         parts = tuple((str(a), str(n)) for a, n in getattr(self.disk.get(name), "replaces", None) or ())
         return parts if django.VERSION < (6, 0) else tuple(one for part in parts for one in self._replaced(part) or (part,))
 
     def plan(self) -> Optional[Plan]:
-        """What the command would apply now; None: nothing."""
+        """What the command would apply now, or None if nothing is pending."""
         self.recorded = self.applied()
         try:
             self.django(planning(self.executor), verbosity=0)
@@ -183,7 +250,8 @@ class _Migrate:
             unstaged = PRE_DEPLOY if self.pre_deploy and not _STAGED else self.unknown
             plan = plan_of(planned.plan, self.pre_deploy, _STAGED, bool(self.options.get("fake")), unstaged)
             if plan and not self.pre_deploy and stage_config.enabled():
-                return plan.with_stages(step_stages(self.connection, planned.plan), self.unknown)
+                stages = zip(plan.steps, step_stages(self.connection, planned.plan))
+                return plan.with_stages([self.stages.setdefault(step.id, stage) for step, stage in stages], self.unknown)
             return plan
         raise SyzygyError(
             f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}. "
@@ -216,7 +284,7 @@ class _Migrate:
         return set(MigrationRecorder(self.connection).applied_migrations())
 
     def django(self, executor: Type[MigrationExecutor], **changes: Any) -> None:
-        """Django's own command, with this executor: django-syzygy puts its own in the same place."""
+        """Runs Django's command with this executor, which is installed in the same way as django-syzygy's."""
         before = django_migrate.MigrationExecutor
 
         def once(*args: Any, **named: Any) -> MigrationExecutor:
@@ -244,7 +312,7 @@ class _Migrate:
             self.command.stdout.flush()
 
     def blocked(self, progress: Progress) -> None:
-        """Who is in the way of this process."""
+        """Reports the session that blocks this process."""
         self.say(progress.note)
 
     def warn(self, text: str) -> None:
@@ -276,7 +344,7 @@ class _Waiter(_Migrate):
 
 
 class _Alone(_Migrate):
-    """Without a quorum: nobody is waited for, and the fence still sees to it that nothing is applied twice."""
+    """Without a quorum: waits for no other party. The fence still prevents applying a migration twice."""
 
     def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings) -> None:
         super().__init__(command, options, rounds)
@@ -309,7 +377,7 @@ class _Alone(_Migrate):
 
     def migrate(self) -> None:
         if self.target is None:
-            if self.connection.vendor != "sqlite":  # one in memory is this process's own
+            if self.connection.vendor != "sqlite":  # an in-memory database is private to this process
                 self.warn(
                     f"these migrations run unfenced: the fence needs PostgreSQL or SQLite, not {self.connection.vendor}. Make sure that only one process runs migrate at a time"
                 )
@@ -334,7 +402,7 @@ class _Alone(_Migrate):
             if plan:  # with an unknown stage in the ledger, the daemon would report the running release as incompatible
                 plan = plan.with_stages(PRE_DEPLOY if step.id in self.ungated else step.stage for step in plan.steps)
             steps = plan.steps if plan else ()
-            if len(steps) >= fewest:  # else the other process goes the same way, for however many migrations
+            if len(steps) >= fewest:  # a shorter plan means that another process is applying the same migrations
                 changes += 1
             fewest = min(fewest, len(steps))
             if not self.all_atomic(steps) and (why_not := target.fences_outside()):
@@ -358,13 +426,13 @@ class _Alone(_Migrate):
         raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
 
     def _progress(self, _: int, step: str, progress: Progress) -> None:
-        """Django tells the rest."""
+        """Django prints all other progress."""
         if progress is WAITING and step != self.told:
             self.told = step
             self.say(f"{step}: {progress.note}")
 
     def _tell_daemon(self, target: Target) -> None:
-        """The daemon learns the release's migrations, and parties that wait with these steps look again at once."""
+        """The daemon learns the release's migrations, and parties that wait for these steps check the database at once."""
         manifest = self.manifest() if self.own_command else None
         if not self.party:
             return self.record_release(manifest)
@@ -386,7 +454,7 @@ class _Alone(_Migrate):
             path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
             JoinFields().send(body, lambda known: daemon.ask(path, known, patience=2.0))
             target.bind()
-        except Exception as error:  # they find out by themselves
+        except Exception as error:  # waiting parties also poll the database
             self.warn(
                 f"could not report the result to the daemon: {error}. The migrations are applied, and waiting parties will see that in the database"
             )
@@ -401,7 +469,7 @@ class _Unasked(Exception):
 
 
 class _Round(_Migrate):
-    """With one: joins, waits, is elected or hears the outcome."""
+    """With a quorum: joins the round, and applies the migrations if elected or waits for the outcome."""
 
     def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings, quorum: int) -> None:
         super().__init__(command, options, rounds)
@@ -417,7 +485,7 @@ class _Round(_Migrate):
         self.quorum = quorum
         self.bound = False
         self.session: Optional[Session] = None
-        self.failure: Optional[BaseException] = None  # of a migration of our own
+        self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
         self.interrupts = Interrupts(self.cancel)
 
     def migrate(self) -> None:
@@ -472,13 +540,13 @@ class _Round(_Migrate):
         return Pending(plan, self.database.binding(snapshot), self.snapshot_json(snapshot), self.manifest())
 
     def own_plan(self, session: Session) -> Optional[Plan]:
-        """What is pending of the steps that this process has joined with."""
+        """The steps that this process joined with and that are still pending."""
         plan = self.plan()
         return plan.within(session.prefix) if plan and session.prefix else plan
 
     def blocked(self, progress: Progress) -> None:
         super().blocked(progress)
-        if self.session is not None:  # the others, too, want to know what they wait for
+        if self.session is not None:  # so that the other parties can show it
             self.session.progress(0, 0, "", progress)
 
     def joined(self) -> None:
@@ -498,7 +566,7 @@ class _Round(_Migrate):
                 self.interrupts.go_on()  # it was meant for a run that has just ended
 
     def _goes_on(self, session: Session) -> bool:
-        """Hears what is next, and does it. False: that was all."""
+        """Waits for the round's next event and handles it. Returns False when the command is finished."""
         try:
             now = session.next()
         except Refused as refused:
@@ -507,7 +575,7 @@ class _Round(_Migrate):
                 raise SyzygyError(VOTES_UNKNOWN) from None
             if self.unknown != UNKNOWN or "STAGE_UNKNOWN" not in said:
                 raise
-            self.unknown = POST_DEPLOY  # a daemon of 0.1.0 wants one for each; this is the careful one
+            self.unknown = POST_DEPLOY  # a daemon of 0.1.0 requires a stage for each step; this is the safe one
             return True
         if isinstance(now, Elected):
             self._apply(session, now)
@@ -521,7 +589,7 @@ class _Round(_Migrate):
             session.join_with_rest()
             self.interrupts.raise_held()
             return True
-        if now.nothing_pending:  # Django's own words, and its signals
+        if now.nothing_pending:  # prints Django's usual output and sends its signals
             self.django(idle(self.executor))
         return False
 
@@ -609,6 +677,7 @@ class _Round(_Migrate):
         else:
             with self.interrupts.hold():
                 self._succeeded(session, len(steps))
+            self.passed_gate = not self.options.get("vote") and any(step.stage != PRE_DEPLOY for step in steps)
 
     @staticmethod
     def _begin(session: Session, index: int) -> None:
@@ -626,23 +695,23 @@ class _Round(_Migrate):
                 raise Unavailable(
                     f"the migrations up to {last} are applied, and the later ones are still pending; {error}. Rerun this command to apply them"
                 ) from None
-            # What stands in the target is true all the same, and tells the others.
+            # The other parties read the outcome from the database.
             self.warn(
                 f"the migrations are applied and recorded in the database; could not report that to the daemon: {error}. No action is needed"
             )
             sys.exit(0)
 
     def _failed(self, session: Session, run: Run, error: BaseException) -> None:
-        """The cause goes on its way up, whatever the daemon says."""
+        """Reports the failure. The caller raises the original error, whatever the daemon answers."""
         try:
             session.report("FAILED", message=run.why(error), failedStep=run.at, stepsDone=run.done, sessionEnded=True)
-            session.next()  # and with it what is to be acknowledged
+            session.next()  # fetches the outcome that close() acknowledges
         except SyzygyError as told:
             if not isinstance(told, RoundEnded):
                 self.warn(str(told))
 
     def _leave(self, session: Session, elected: Elected, claim: Claim, own_session: int, stopped: Interrupted) -> None:
-        """Says what the stopped run has left, once nothing of it can still happen: another process then goes on from there."""
+        """Waits until the stopped run can change nothing more, and reports its state, so that another process can continue."""
         self.say("stopping")
         self.database.reset(own_session)
         try:

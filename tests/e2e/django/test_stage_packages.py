@@ -1,0 +1,111 @@
+"""Migrations of an installed package, which the user cannot edit. $SYZYGYD and $SYZYGY name the binaries."""
+
+import json
+import sqlite3
+import unittest
+import urllib.request
+from contextlib import closing
+from pathlib import Path
+
+from .shop import FILL
+from .staged import REMOVE, STAGES, StagedTest
+
+# The test's app counts as installed, because its path has this component.
+INSTALLED = STAGES + "import sys\nsys.path.insert(0, os.path.join(os.path.dirname(__file__), 'site-packages'))\n"
+SEALED = 'migrations.AddField("Order", "sealed", models.BooleanField(default=True))'
+INSERT = "INSERT INTO shop_order DEFAULT VALUES RETURNING sealed"
+DEFAULTS = "SELECT column_name FROM information_schema.columns WHERE table_name = 'shop_order' AND column_default IS NOT NULL ORDER BY 1"
+
+
+class PackageTest(StagedTest):
+    def setUp(self) -> None:
+        super().setUp()
+        root = Path(self.shop.scratch.path)
+        (root / "site-packages").mkdir()
+        (root / "site-packages" / "shop").symlink_to(root / "shop")
+        self.shop.write("settings.py", INSTALLED)
+
+    def report(self, release: str, party: str = "eu-west", ended: bool = False) -> None:
+        body = json.dumps({"party": party, "release": release, "instance": f"{party}-{release}", "ended": ended}).encode()
+        url = f"{self.daemon.url}/v1/targets/{self.shop.target}/presences"
+        urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"})).close()
+
+    def test_the_default_of_a_new_column_is_kept_until_the_post_deploy_stage(self) -> None:
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.assertIn("MIGRATION_THIRD_PARTY_STAGES_FALLBACK: shop.0002_sealed", self.manage("migrate", "--pre-deploy"))
+        self.assertEqual(self.shop.query(INSERT), [(True,)])
+        with self.postgres.connect(self.shop.database) as connection:
+            connection.execute("ALTER TABLE shop_order ALTER note SET DEFAULT 'set by an operator'")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query(DEFAULTS), [("note",)])
+        self.assertEqual(self.shop.query("SELECT to_regclass('syzygy_kept_defaults')"), [(None,)])
+
+    def test_a_column_that_is_filled_and_then_made_not_null(self) -> None:
+        nullable = 'migrations.AddField("Order", "sealed", models.IntegerField(null=True))'
+        self.shop.step("0002_sealed", f"{nullable}, {FILL}, {SEALED.replace('Add', 'Alter')}", "0001_initial")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.query(INSERT), [(True,)])
+
+    def test_sqlite_keeps_the_default_when_it_rebuilds_the_table(self) -> None:
+        self.shop.database = str(Path(self.shop.scratch.path) / "shop.sqlite")
+        self.manage("migrate")
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.shop.step("0003_label", 'migrations.AddField("Order", "label", models.TextField(default="5%"))', "0002_sealed")
+        self.manage("migrate", "--pre-deploy")
+        with closing(sqlite3.connect(self.shop.database, isolation_level=None)) as connection:
+            self.assertEqual(connection.execute(f"{INSERT}, label").fetchall(), [(1, "5%")])
+            self.manage("migrate")
+            self.assertRaises(sqlite3.IntegrityError, connection.execute, INSERT)
+
+    def test_the_default_stays_while_old_code_may_run(self) -> None:
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.report("v1")
+        self.assertIn("release v1 is running", self.manage("migrate", "--release", "v2"))
+        self.report("v1", ended=True)
+        self.report("v2")
+        self.assertIn("other clusters may still run old code", self.manage("migrate", "--release", "v2", "--quorum", "2"))
+        self.assertEqual(self.shop.query(INSERT), [(True,)])
+        self.report("v2", "us-east")
+        self.manage("migrate", "--release", "v2", "--quorum", "2")
+        self.assertEqual(self.shop.query(DEFAULTS), [])
+
+    def test_a_known_danger_is_refused_until_it_has_a_stage(self) -> None:
+        for operations, danger in (
+            ('migrations.RenameField("Order", "note", "text")', "renames field order.note"),
+            ('migrations.AddField("Order", "size", models.IntegerField())', "adds NOT NULL field order.size"),
+            ("migrations.RunSQL(\"UPDATE shop_order SET note = ''; ALTER TABLE shop_order DROP COLUMN note\")", "drops or renames"),
+            (f"{FILL}, {REMOVE}", "removes field order.note before the deployment"),
+        ):
+            self.shop.step("0002_upgrade", operations, "0001_initial")
+            said = self.manage("migrate", "--pre-deploy", code=65)
+            self.assertIn(danger, said)
+            self.assertIn('Add "shop.0002_upgrade" to MIGRATION_STAGES_OVERRIDE', said)
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0002_upgrade": "post_deploy"}\n')
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.recorded(), ["0001_initial"])
+
+    def test_a_fill_that_would_miss_the_rows_of_old_code_is_refused(self) -> None:
+        self.shop.step("0002_size", 'migrations.AddField("Order", "size", models.IntegerField(null=True))', "0001_initial")
+        self.shop.step("0003_fill", 'migrations.RunSQL("UPDATE shop_order SET size = id")', "0002_size")
+        self.shop.step("0004_required", 'migrations.AlterField("Order", "size", models.IntegerField())', "0003_fill")
+        self.assertIn('Add "shop.0003_fill": "post_deploy"', self.manage("migrate", "--pre-deploy", code=65))
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0003_fill": "post_deploy"}\n')
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+        self.shop.query("INSERT INTO shop_order DEFAULT VALUES RETURNING id")
+        self.manage("migrate")
+
+    def test_a_drop_does_not_pass_the_gate(self) -> None:
+        self.shop.step("0002_upgrade", f"{FILL}, {REMOVE}", "0001_initial")
+        self.report("v1")
+        self.manage("migrate", "--release", "v2", "--quorum-timeout", "1", code=86)
+        self.assertEqual(self.shop.recorded(), ["0001_initial"])
+
+    def test_the_package_may_drop_what_it_adds_in_the_same_upgrade(self) -> None:
+        self.shop.step("0002_sealed", SEALED, "0001_initial")
+        self.shop.step("0003_less", f'{FILL.replace("(fill", "(print")}, migrations.RemoveField("Order", "sealed")', "0002_sealed")
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(len(self.shop.recorded()), 3)
+
+
+if __name__ == "__main__":
+    unittest.main()
