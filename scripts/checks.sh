@@ -25,7 +25,7 @@ split        | both       | syzygy split against the original migration (SYZYGY_
 backfill     | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 faults       | both       | every fault at every round trip between the applier and the database
 formats      | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
-django       | -          | the Django client on Django 4.2, 5.2 and 6
+django       | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 compare      | -          | the statements about other tools in docs/comparison.md
 fuzz         | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
 asan         | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
@@ -151,7 +151,7 @@ check_django() {
     conda_install "$PWD/build/python" python=3.12
     python=$PWD/build/python/bin/python3
   fi
-  "$python" -B -m tests.e2e.django.versions build/django
+  SYZYGY_RELEASES=${SYZYGY_RELEASES:-1000} "$python" -B -m tests.e2e.django.versions build/django
 }
 
 check_compare() { command_compare; }

@@ -1,0 +1,155 @@
+"""Generated releases through makemigrations, check and both stages, while the old and the new models create, read, update and delete.
+
+SYZYGY_RELEASES is the number of releases on PostgreSQL, and SYZYGY_SEED the seed of the first project. SQLite gets a fifth as many.
+"""
+
+import copy
+import itertools
+import os
+import random
+import sys
+import unittest
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+import django
+from django import conf, db
+
+from ..support.postgres import Postgres
+from ..support.processes import ScratchDirectory
+from .releases.application import Application
+from .releases.catalog import PORTABLE, TYPES
+from .releases.design import APPS, Design, Developer
+from .releases.project import Project, constant_defaults
+from .shop import CLIENT
+
+RELEASES = int(os.environ.get("SYZYGY_RELEASES", "25"))
+SEED = int(os.environ.get("SYZYGY_SEED", "1"))
+RELEASES_PER_PROJECT = 5
+DECISIONS_MAX = 0.2  # of the releases. A short run may exceed it by three standard deviations
+
+
+class History:
+    """The releases of one project."""
+
+    def __init__(self, directory: Path, seed: int) -> None:
+        self.project, self._rng = Project(directory), random.Random(seed)
+        self._design = Design(list(TYPES if db.connection.vendor == "postgresql" else PORTABLE))
+        self._numbers, self._cells = itertools.count(1), {}
+        self._waits = False  # the previous release's post-deploy stage
+
+    def begin(self) -> None:
+        developer = Developer(self._design, self._rng)
+        for _ in range(3):
+            developer.create_model()
+        self.project.make_migrations(self._design, [], {})
+        self.project.manage("migrate", "--pre-deploy")
+        self._running = Application(self._design, self._numbers, self._cells)
+        self._running.create()
+
+    def release(self) -> str:
+        """Returns "shipped" or "decision". A release that needs a decision is discarded."""
+        files, design = self.project.files(), copy.deepcopy(self._design)
+        runs = self._rng.choice((1, 1, 2, 3))
+        may_ask = any([self._develop(design) for _ in range(runs)])
+        if not self.project.passes_check():
+            assert may_ask or runs > 1 or self._waits, "check asks about changes that have an automatic solution"
+            self.project.keep_only(files)
+            self.project.install(self._design)
+            return "decision"
+        self._design = design
+        self._deploy(self._running, Application(design, self._numbers, self._cells))
+        return "shipped"
+
+    def _develop(self, design: Design) -> bool:
+        """One run of makemigrations. Returns whether it may ask."""
+        removable = constant_defaults(design) if self._rng.random() < 0.8 else {}
+        developer = Developer(design, self._rng)
+        self.project.log.write(f"# {[developer.change() for _ in range(self._rng.choice((1, 1, 2, 3)))]}\n")
+        self.project.make_migrations(design, developer.renames, {**removable, **constant_defaults(design)})
+        return developer.may_ask
+
+    def _deploy(self, old: Application, new: Application) -> None:
+        shared = old.columns & new.columns
+        self.project.migrate("--pre-deploy", after_each=old.create)
+        own = old.create()
+        new.create()
+        old.read(shared)
+        old.delete(own)  # a row that new code refers to is protected by the new foreign key
+        old.create()
+        new.read(shared)
+        new.delete()
+        self._running, self._waits = new, self._rng.random() < 0.25
+        if not self._waits:
+            self.finish()
+
+    def finish(self) -> None:
+        self.project.migrate(after_each=self._running.create)
+        self._running.read(set())
+        self._running.delete()
+
+
+class ReleasesTest(unittest.TestCase):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        scratch = ScratchDirectory("releases")
+        cls.addClassCleanup(scratch.close)
+        cls.directory = Path(scratch.path)
+        for app in APPS:
+            (cls.directory / app / "migrations").mkdir(parents=True)
+            for name in ("__init__.py", "models.py", "migrations/__init__.py"):
+                (cls.directory / app / name).touch()
+        sys.path[:0] = [CLIENT, scratch.path]
+        sys.dont_write_bytecode = True
+        conf.settings.configure(
+            INSTALLED_APPS=["syzygy_client", "django.contrib.postgres", *APPS],
+            DATABASES={"default": {"ENGINE": "django.db.backends.postgresql"}},
+            DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
+            SYZYGY_STAGES=True,
+            USE_TZ=True,
+        )
+        django.setup()
+
+    def use(self, **database: Any) -> None:
+        db.connections.settings["default"].update(database)
+        db.connections["default"] = db.connections.create_connection("default")
+        self.addCleanup(db.connections["default"].close)
+
+    def test_postgresql(self) -> None:
+        postgres = Postgres()
+        self.addCleanup(postgres.close)
+        with postgres.connect("postgres") as setup:
+            setup.execute("CREATE SCHEMA extensions; CREATE EXTENSION hstore SCHEMA extensions")
+            setup.execute("ALTER DATABASE postgres SET search_path = public, extensions")
+        self.use(ENGINE="django.db.backends.postgresql", NAME="postgres", USER="postgres", HOST="127.0.0.1", PORT=postgres.port)
+        self.deploy(RELEASES)
+
+    def test_sqlite(self) -> None:
+        self.use(ENGINE="django.db.backends.sqlite3", NAME=str(self.directory / "db.sqlite"))
+        self.deploy(RELEASES // 5)
+
+    def deploy(self, releases: int) -> None:
+        outcomes: Counter[str] = Counter()
+        for seed in range(SEED, SEED + max(releases // RELEASES_PER_PROJECT, 1)):
+            with self.subTest(f"SYZYGY_SEED={seed} SYZYGY_RELEASES={RELEASES_PER_PROJECT}"):
+                history = History(self.directory, seed)
+                try:
+                    history.begin()
+                    outcomes.update(history.release() for _ in range(RELEASES_PER_PROJECT))
+                    history.finish()
+                    history.project.manage("makemigrations", "--check")
+                    if db.connection.vendor == "postgresql":
+                        self.assertEqual(*history.project.schemas())
+                except Exception as error:
+                    error.add_note(history.project.log.getvalue())
+                    raise
+        total = outcomes.total()
+        print(f"{db.connection.vendor}, Django {django.get_version()}: {outcomes['decision']} of {total} releases needed a decision")
+        self.assertLessEqual(outcomes["decision"], DECISIONS_MAX * total + 3 * (DECISIONS_MAX * (1 - DECISIONS_MAX) * total) ** 0.5)
+
+
+if __name__ == "__main__":
+    unittest.main()
