@@ -92,7 +92,7 @@ StartCheck::Verdict StartCheck::by_database(const ReleaseState& state) {
   if (!state.pending.empty()) return {Verdict::Kind::kPending, missing_steps_text(state.pending)};
   if (!state.manifest || !state.applied) return {Verdict::Kind::kUnknown, "there are too many migrations to compare"};
   record(*state.manifest);
-  const Verdict verdict =
+  Verdict verdict =
       verdict_of(client_ == nullptr ? compatibility_of(*state.manifest, *state.applied, s_.release)
                                     : compatibility_at_daemon(context_, *client_, *state.manifest, *state.applied,
                                                               s_.release, daemon_bound(kStartCallMax).until));
