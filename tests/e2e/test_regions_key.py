@@ -138,6 +138,16 @@ class PostDeploy(ShopTest):
         self.post_deploy("us", "v2", "applied")
 
 
+class Pins(ShopTest):
+    def test_the_file_neither_sets_a_pin_nor_keeps_one(self):
+        pin = ("target", "set", self.shop.site.target, "--reason", "test")
+        self.ends(2, self.shop.run("eu", "v1", *pin), "pass either --quorum")
+        self.ends(0, self.shop.run("eu", "v1", *pin, "--quorum", "2"))
+        self.shop.configure("v1", quorum=2)
+        self.ends(0, self.shop.run("eu", "v1", *pin, "--clear"))
+        self.pre_deploy("eu", "v2")
+
+
 class Backfills(ShopTest):
     on_postgres = True
 

@@ -38,7 +38,8 @@ int send(const Context& context, v1::SetTargetRequest request) {
 
 int set(const Context& context, const TargetArgs& args) {
   const Settings& s = context.settings;
-  const auto quorum = quorum_of(s);
+  // A pin also applies to --pre-deploy, so `regions` never implies one.
+  const auto quorum = s.quorum || !s.expect.empty() ? quorum_of(s) : std::nullopt;
   if (args.clear_pin == quorum.has_value()) {
     return fail(context, kExitUsage,
                 "pass either --quorum N or --expect a,b,c to set the pin, or --clear to remove it");

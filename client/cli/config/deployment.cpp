@@ -23,6 +23,10 @@ void resolve_conflicts(const Flags& flags, Settings& s, Arguments& arguments) {
   }
   keep_stronger(flags, "--pre-deploy", s.pre_deploy, "--post-deploy", s.post_deploy);
   keep_stronger(flags, "--to", s.to, "--revert-to", s.revert_to);
+  if (auto* args = std::get_if<TargetArgs>(&arguments)) {
+    keep_stronger(flags, "--clear", args->clear_pin, "--quorum", s.quorum);
+    keep_stronger(flags, "--clear", args->clear_pin, "--expect", s.expect);
+  }
   if (auto* args = std::get_if<SidecarArgs>(&arguments)) {
     keep_stronger(flags, "--process", args->process, "--pid-file", args->pid_file);
   }
