@@ -1356,6 +1356,9 @@ components:
         rolledBackAt:
           type: string
           format: date-time
+        hasReported:
+          type: boolean
+          description: "an instance has reported at some time, even if none is running now"
     PendingMigration:
       type: object
       properties:

@@ -78,6 +78,7 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
   for (auto& [party, region] : regions) {
     region.party = party;
     region.excused = record.excuses.contains(party);
+    region.has_reported = record.gate.reporters.contains(party);
     region.runs = runs_text(record, region);
   }
   for (const RegionRollback& rollback : rollbacks_of(record)) regions[rollback.party].rollback = rollback;

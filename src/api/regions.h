@@ -20,6 +20,7 @@ struct Region {
   std::string blocks;  // why
   bool excused = false;
   bool rejected = false;
+  bool has_reported = false;
   std::string runs;  // the releases of its instances, for people
   std::optional<RegionRollback> rollback;
 };

@@ -98,6 +98,11 @@ class PostDeploy(ShopTest):
         self.ends(0, self.shop.run("us", "v2", "presence", "exempt", "us", "--for", "1h", "--reason", "scaled to zero"))
         self.post_deploy("us", "v2", "applied")
 
+    def test_it_does_not_vote_while_every_instance_is_down(self):
+        self.shop.configure("v2", regions=["eu"])
+        self.stop(self.shop.instance("eu", "v1"))
+        self.post_deploy("eu", "v2", "pending", "not voting", "no instance in eu")
+
     def test_with_a_timeout_it_waits_for_the_rollout(self):
         self.shop.configure("v2", regions=["eu"])
         old = self.shop.instance("eu", "v1")

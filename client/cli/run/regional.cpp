@@ -117,7 +117,8 @@ void check_deployable(const Context& context, const MigrateArgs& args, Client& c
 }
 
 Rollout rollout_of(const Settings& settings, const v1::Target& target) {
-  if (target.running().empty()) return {};
+  // An older daemon shows only the instances that are running now.
+  if (target.running().empty() && std::ranges::none_of(target.regions(), &v1::Region::has_reported)) return {};
   std::vector<std::string> others;
   for (const v1::Running& running : target.running()) {
     if (running.party() != settings.party || running.live() == 0) continue;

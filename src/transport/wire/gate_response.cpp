@@ -125,6 +125,7 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
     row.set_blocks(region.blocks);
     row.set_excused(region.excused);
     row.set_rejected(region.rejected);
+    row.set_has_reported(region.has_reported);
     row.set_runs(region.runs);
     if (region.rollback) {
       row.set_rolled_back_from(region.rollback->from.value);
