@@ -113,10 +113,10 @@ class ReleasePath(CliTest):
 
         shop.release("v2", "v1", m0002_contact=(DEMO / "v2/migrations/0002_contact.sql").read_text())
         self.git("v2", "checkout", "-b", "v2")
-        self.assertEqual(shop.run("", "v2", "check", "--base", "main").code, 65)
+        self.assertEqual(shop.run("", "v2", "check").code, 65)
         self.syzygy("", "v2", "split", "migrations/0002_contact.sql", "--bridge-renames")
         self.commit("v2")
-        self.syzygy("", "v2", "check", "--base", "main")
+        self.syzygy("", "v2", "check")
 
         for region, release in (("eu", "v2"), ("us", "v2"), ("us", "v1"), ("ap", "v2")):
             self.deploy(region, release)
