@@ -85,7 +85,7 @@ class Daemon:
             return endpoints[index], answer
         raise Trouble("; ".join(said), retry_after)
 
-    def insist(self, path: str, body: Message, what: str, until: Callable[[], Tuple[float, float]]) -> Tuple[Endpoint, Message]:
+    def insist(self, path: str, body: Optional[Message], what: str, until: Callable[[], Tuple[float, float]]) -> Tuple[Endpoint, Message]:
         """Asks until there is an answer. `until` says when to give up and how long that was; :class:`~.errors.Unavailable` then begins
         with `what`."""
         pause, longest = BACKOFF_SECONDS

@@ -426,6 +426,8 @@ def _begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
         if found is None:
             return
         _presence = Presence(found)
+        if found.unlisted():
+            log.warning("%s. This instance is reported anyway", found.unlisted())
     except SyzygyError as error:
         log.warning("this release is not reported to the daemon: %s. Correct that and restart the application", error)
         return

@@ -7,7 +7,7 @@ from .settings import Settings
 PATIENCE_SECONDS = 2.0
 
 # A migration that is still pending is not among them: the caller reads that from the database, which is more current.
-_INCOMPATIBLE = ("KIND_CHECKSUM_DIFFERS", "KIND_LACKS_APPLIED")
+INCOMPATIBLE = ("KIND_CHECKSUM_DIFFERS", "KIND_LACKS_APPLIED")
 
 
 def record_release(link: Settings, target: str, release: str, manifest: Message) -> str:
@@ -20,7 +20,7 @@ def record_release(link: Settings, target: str, release: str, manifest: Message)
             return ""
         return f"could not report the migrations of release {release} to the daemon: {error}"
     found = answer.get("compatibility") or {}
-    if found.get("kind") not in _INCOMPATIBLE:
+    if found.get("kind") not in INCOMPATIBLE:
         return ""
     return (
         f"{printable(str(found.get('text', '')))}. Queries may fail; deploy a release that contains {printable(str(found.get('step', '')))}"

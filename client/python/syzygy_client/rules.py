@@ -17,6 +17,7 @@ IN_HAND = (ELECTED, APPLYING, RECOVERING)  # the round has an applier, or needs 
 
 EXIT_USAGE, EXIT_DATABASE, EXIT_DAEMON, EXIT_FAILED, EXIT_NO_QUORUM, EXIT_DISAGREE = 2, 66, 69, 80, 81, 82
 EXIT_SEVERED, EXIT_INDETERMINATE, EXIT_ELSEWHERE, EXIT_GATE = 83, 84, 85, 86
+EXIT_PLAN = 65
 
 
 def number(message: Message, name: str) -> int:
@@ -199,6 +200,15 @@ def votes_line(one: Message) -> str:
     missing = one.get("missing") or (one.get("cause") or {}).get("missing") or []
     who = _listed([printable(str(party)) for party in missing]) if len(missing) == lacks else str(lacks)
     return f"{line}, {who} {'is' if lacks == 1 else 'are'} missing"
+
+
+def pending_line(one: Message) -> str:
+    """For a voter that leaves the round to a later run."""
+    steps = ", ".join(printable(str(step.get("id"))) for step in (one.get("plan") or {}).get("steps", []))
+    cause = one.get("cause") or {}
+    commands = cause.get("next", []) if cause.get("attention") == "ATTENTION_NEEDS_SOMEBODY" else []
+    advice = "".join(f"\n  {printable(str(step.get('does')))}: {printable(str(step.get('command')))}" for step in commands)
+    return f"voted, {votes_line(one)}. Still pending: {steps}; a later run of this command, in any region, applies them{advice}"
 
 
 def _listed(names: List[str]) -> str:

@@ -103,6 +103,7 @@ class Session:
         interrupt: Callable[[str], None],
         hurried: Callable[[], bool],
         about: Message,
+        exits_when_pending: bool = False,
     ) -> None:
         self._daemon, self._target, self._party, self._quorum = daemon, target, party, quorum
         self._read_pending, self._changed, self._tell_joined, self._say, self._warn = read_pending, changed, joined, say, warn
@@ -110,6 +111,7 @@ class Session:
         self._base = f"/v1/targets/{segment(target)}"
         self._deadline = now() + timeout
         self._timeout = timeout
+        self._exits_when_pending = exits_when_pending  # a voter does not wait for the release gate
         self._sequence = 0
         self._reread_at = 0.0
         self._told, self._told_at = "", 0.0
@@ -169,6 +171,8 @@ class Session:
                 self._member = False
                 self._follow(view, rules.offered_prefix(view, self.me.round))
                 continue
+            if self._exits_when_pending and self._gathers(view) and (left := self._leave_to_later_run(view)):
+                return left
             self._tell(view)
             if now() >= self._deadline:
                 self._give_up(view)
@@ -178,6 +182,13 @@ class Session:
                     self.leave("the pending migrations have changed")
                     continue
             self._watch(view)
+
+    def _leave_to_later_run(self, view: Message) -> Optional[Applied]:
+        one = rules.find_round(view, self.me.round) or {}
+        if rules.has_quorum(one) and not (one.get("gate") or {}).get("shut"):
+            return None
+        self.leave("a later run applies the migrations")
+        return Applied(rules.pending_line(one), voted=True)
 
     def _follow(self, view: Message, offered: Optional[Plan]) -> None:
         self.prefix = offered
@@ -285,6 +296,8 @@ class Session:
             raise SyzygyError(VOTES_UNKNOWN)
         if verdict == "VERDICT_DONE":
             one = rules.find_round(view, round_id)
+            if one and self._exits_when_pending:
+                return Applied(rules.pending_line(one), voted=True)
             return Applied(f"voted, {rules.votes_line(one)}" if one else "voted", voted=True)
         if self._member:
             self._tell_joined()

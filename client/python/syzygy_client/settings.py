@@ -28,6 +28,9 @@ rounds:
 
 =================  ============================  ==========================================================================
 target             SYZYGY_TARGET                 the name that the clusters share for the database; by alias where there are several
+region             SYZYGY_REGION                 another name for party
+regions            SYZYGY_REGIONS                all regions that run the application (:mod:`syzygy_client.regions`)
+hold               SYZYGY_HOLD                   with regions: the default of ``migrate --hold``
 application        SYZYGY_APPLICATION            whose migrations these are, where several applications share a database (default)
 release            SYZYGY_RELEASE                what this image calls itself
 presence           SYZYGY_PRESENCE               ``true``: the application's processes tell that this release runs (:mod:`syzygy_client.presence`)
@@ -56,9 +59,21 @@ DURATION_MAX = 7 * 86400.0
 BARRIER = "MIGRATION_QUORUM_BACKEND"  # the names of the Django settings
 ROUNDS = "SYZYGY"
 _SHARED = ("url", "party", "token_file", "insecure_token", "ca_file", "cert_file", "key_file", "connect_timeout")
+_REGIONAL = ("region", "regions", "hold")
 OPTIONS = {
     BARRIER: (*_SHARED, "prefix", "timeout", "wait"),
-    ROUNDS: (*_SHARED, "target", "application", "release", "presence", "instance_file", "lock_timeout", "lock_patience", "on_blocked"),
+    ROUNDS: (
+        *_SHARED,
+        *_REGIONAL,
+        "target",
+        "application",
+        "release",
+        "presence",
+        "instance_file",
+        "lock_timeout",
+        "lock_patience",
+        "on_blocked",
+    ),
 }
 
 VARIABLES = {  # of the environment, behind the options
@@ -81,6 +96,9 @@ VARIABLES = {  # of the environment, behind the options
     "lock_timeout": "SYZYGY_LOCK_TIMEOUT",
     "lock_patience": "SYZYGY_LOCK_PATIENCE",
     "on_blocked": "SYZYGY_ON_BLOCKED",
+    "region": "SYZYGY_REGION",
+    "regions": "SYZYGY_REGIONS",
+    "hold": "SYZYGY_HOLD",
 }
 
 
@@ -138,6 +156,8 @@ class RoundSettings:
     lock_timeout: float = 0.5
     on_blocked: str = "wait"
     lock_patience: float = 300.0
+    regions: Tuple[str, ...] = ()
+    hold: float = 0.0  # only with `regions`
 
     def target(self, alias: str, default_alias: str = "default") -> str:
         if alias in self.targets:
@@ -146,6 +166,15 @@ class RoundSettings:
         if not whole:
             raise ConfigurationError(f"{self.link.named('target')} names no target for the database {alias!r}: add it there")
         return whole if alias == default_alias else f"{whole}:{alias}"
+
+    def unlisted(self) -> str:
+        """What to report if this region is not one of `regions`; otherwise ""."""
+        if not self.regions or self.link.party in self.regions:
+            return ""
+        return (
+            f"region {self.link.party} is not one of the regions ({', '.join(self.regions)}). "
+            f"Correct {self.link.named('region')}, or add it to {self.link.named('regions')}"
+        )
 
     def attended(self) -> Tuple[str, ...]:
         """The targets whose release gates want to know what runs. Raises :class:`ConfigurationError` where they could not be told."""
@@ -187,6 +216,23 @@ class _Source:
             raise ConfigurationError(f"{self.named(name)} must not contain control characters: {value!r}")
         return value.strip()
 
+    def names(self, name: str) -> Tuple[str, ...]:
+        """A list, or names separated by commas."""
+        value = self.given(name)
+        if value is None:
+            return ()
+        items = value.split(",") if isinstance(value, str) else value
+        names = tuple(self.checked(name, item) for item in items) if isinstance(items, (list, tuple)) else ()
+        if not names or len(set(names)) < len(names) or (len(names) == 1 and names[0].isdigit()):
+            raise ConfigurationError(f'{self.named(name)} must list different names, such as ["eu", "us"], not {value!r}')
+        return names
+
+    def party(self) -> Optional[str]:
+        """`region` is another name for it in rounds. Within the setting, and within the environment, `party` wins."""
+        if self._source != ROUNDS or self._options.get("party") is not None:
+            return self.text("party")
+        return self.text("region") if self._options.get("region") is not None else self.text("party") or self.text("region")
+
     def flag(self, name: str) -> bool:
         value = self.given(name)
         value = value.strip().lower() if isinstance(value, str) else value
@@ -214,7 +260,7 @@ class _Source:
         return Settings(
             endpoints=endpoints,
             prefix=prefix,
-            party=self.text("party"),
+            party=self.party(),
             token_file=self.text("token_file"),
             ca_file=self.text("ca_file"),
             cert_file=self.text("cert_file"),
@@ -252,6 +298,7 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
     on_blocked = source.text("on_blocked") or RoundSettings.on_blocked
     if on_blocked not in ("wait", "terminate"):
         raise ConfigurationError(f"{source.named('on_blocked')} must be wait or terminate, not {on_blocked!r}")
+    regions = source.names("regions")
     return RoundSettings(
         link=source.link(""),
         targets=targets,
@@ -262,6 +309,8 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
         lock_timeout=source.duration("lock_timeout", RoundSettings.lock_timeout, 3600.0),
         on_blocked=on_blocked,
         lock_patience=source.duration("lock_patience", RoundSettings.lock_patience),
+        regions=regions,
+        hold=source.duration("hold", 0.0) if regions else 0.0,
     )
 
 

@@ -22,7 +22,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.utils import DatabaseError, InterfaceError
 
-from syzygy_client import __version__, chain, rules
+from syzygy_client import __version__, chain, regions, rules
 from syzygy_client.compare import Claim, Snapshot, compare
 from syzygy_client.daemon import Daemon, Message, Trouble, segment
 from syzygy_client.database_defaults import preserving_defaults
@@ -103,7 +103,6 @@ class Command(_Base):
         parser.add_argument("--vote-for", default="7d", help="How long the vote remains valid [7d].")
         parser.add_argument(
             "--hold",
-            default="0",
             help="Delay a post-deploy migration for this long after the last instance of a release that lacks it has stopped [0].",
         )
         parser.add_argument(
@@ -114,6 +113,7 @@ class Command(_Base):
             action="store_true",
             help="Apply nothing; wait until another process has applied these migrations, for at most --quorum-timeout. Needs no daemon.",
         )
+        parser.set_defaults(**{name: regions.Default(parser.get_default(name)) for name in ("quorum", "quorum_timeout")})
 
     def handle(self, *args: Any, **options: Any) -> None:
         rounds = configured(os.environ)
@@ -146,10 +146,17 @@ class Command(_Base):
         elif options.get("wait"):
             _Waiter(self, options, rounds).wait()
         else:
+            if rounds.regions and not options.get("ignore_gate", True):
+                options.update(regions.implied_options(rounds, options, _is_pre_deploy(options)))
+                quorum, about = options["quorum"], voting(options)
             way: Union[_Alone, _Round] = _Round(self, options, rounds, quorum) if quorum > 1 or about else _Alone(self, options, rounds)
             if isinstance(way, _Alone) and way.needs_gate():
                 way = _Round(self, options, rounds, 1)
+            if isinstance(way, _Round) and options.get("checks_rollout") and not way.may_vote():
+                return
             way.migrate()
+            if options.get("checks_release"):
+                way.refuse_incompatible()
             if _has_defaults_to_drop(options):
                 way.drop_kept_defaults()
 
@@ -161,6 +168,10 @@ class Command(_Base):
     def check(self, *args: Any, **named: Any) -> None:
         with without_verdicts():
             super().check(*args, **named)
+
+
+def _is_pre_deploy(options: Mapping[str, Any]) -> bool:
+    return options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
 
 
 def _has_defaults_to_drop(options: Mapping[str, Any]) -> bool:
@@ -175,7 +186,7 @@ class _Migrate:
     def __init__(self, command: Command, options: Dict[str, Any], rounds: RoundSettings) -> None:
         self.command, self.options, self.rounds = command, options, rounds
         self.connection = connections[options["database"]]
-        self.pre_deploy = options.get("stage") is Stage.PRE_DEPLOY if _STAGED else bool(options.get("pre_deploy"))
+        self.pre_deploy = _is_pre_deploy(options)
         self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
         if self.pre_deploy:
             warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
@@ -260,7 +271,7 @@ class _Migrate:
 
     def manifest(self) -> Optional[Message]:
         """After :meth:`plan`. A revert has none: it names the release to return to, but runs from the files of a later one."""
-        if not self.forward or not (self.release or self.options.get("vote")):
+        if not self.forward or not (self.release or self.options.get("vote") or self.options.get("checks_release")):
             return None
         planned = {str(migration) for migration, _ in self.planned}
         stages = pending_stages(self.connection, self.loader) if _STAGED or self.pre_deploy or stage_config.enabled() else {}
@@ -271,6 +282,14 @@ class _Migrate:
     def record_release(self, manifest: Optional[Message]) -> None:
         if manifest is not None and (warning := record_release(self.rounds.link, self.target_name, self.release, manifest)):
             self.warn(warning)
+
+    def refuse_incompatible(self) -> None:
+        manifest = self.manifest() if self.loader is not None else None
+        try:
+            if manifest is not None:
+                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest)
+        except (Trouble, Refused) as error:
+            self.warn(f"could not check that this release can run on the schema: {error}")
 
     def snapshot_json(self, snapshot: Snapshot) -> Message:
         return {**snapshot.to_json(map(str, self.disk.values())), "lastStep": _last(snapshot.recent)}
@@ -420,7 +439,7 @@ class _Alone(_Migrate):
                 continue
             except Lost as lost:
                 raise RoundEnded(f"{lost}. Inspect the database before you rerun this command", rules.EXIT_INDETERMINATE) from lost
-            if plan or (self.pre_deploy and self.release):
+            if plan or (self.pre_deploy and (self.release or self.rounds.regions)):
                 self._tell_daemon(target)
             return
         raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
@@ -483,10 +502,31 @@ class _Round(_Migrate):
             )
         self.database: Target = self.target
         self.quorum = quorum
+        self.regional: Message = {"quorum": {"roster": list(options["roster"])}} if options.get("roster") else {}  # of the join
         self.bound = False
         self.session: Optional[Session] = None
         self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
         self.interrupts = Interrupts(self.cancel)
+
+    def may_vote(self) -> bool:
+        """Whether the region is running this release, so that a scheduled run cannot vote for one that was never deployed."""
+        pending = self.plan() is not None
+        # A vote exits 0 with migrations pending, which a pipeline must not take for the step before its deployment.
+        if pending and step_stages(self.connection, self.planned)[0] == PRE_DEPLOY:
+            raise RoundEnded(
+                f"{self.planned[0][0]} is pre-deploy and pending. Run migrate --pre-deploy, deploy the release, then rerun this command",
+                rules.EXIT_PLAN,
+            )
+        timeout = self.options["quorum_timeout"] if pending and not self.options["exits_when_pending"] else 0
+        rollout = regions.await_rollout(self.rounds.link, self.target_name, self.release, timeout)
+        if not rollout.obstacle:
+            self.regional.update({"unattended": True} if rollout.has_reports else {})
+            return True
+        text = f"not voting, because {rollout.obstacle}. A later run votes once {self.party} is running {self.release}"
+        if timeout:
+            raise RoundEnded(f"timed out after {timeout} s: {text}", rules.EXIT_GATE)
+        self.say(text)
+        return False
 
     def migrate(self) -> None:
         with self.interrupts:
@@ -511,7 +551,9 @@ class _Round(_Migrate):
                         "release": self.release,
                         "preDeploy": self.pre_deploy,
                         **voting(self.options),
+                        **self.regional,
                     },
+                    exits_when_pending=bool(self.options.get("exits_when_pending")),
                 )
                 self._take_part(session)
             except Interrupted as stopped:
