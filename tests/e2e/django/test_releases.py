@@ -18,7 +18,7 @@ from django import conf, db
 
 from ..support.postgres import Postgres
 from ..support.processes import ScratchDirectory
-from .releases.application import Application
+from .releases.application import Application, nullable_columns
 from .releases.catalog import PORTABLE, TYPES
 from .releases.design import APPS, Design, Developer
 from .releases.project import Project, constant_defaults
@@ -37,6 +37,7 @@ class History:
         self.project, self._rng = Project(directory), random.Random(seed)
         self._design = Design(list(TYPES if db.connection.vendor == "postgresql" else PORTABLE))
         self._numbers, self._cells = itertools.count(1), {}
+        self._nullable: set[tuple[str, str]] = set()  # in any version of the models since the last post-deploy stage
         self._waits = False  # the previous release's post-deploy stage
 
     def begin(self) -> None:
@@ -51,6 +52,7 @@ class History:
     def release(self) -> str:
         """Returns "shipped" or "decision". A release that needs a decision is discarded."""
         files, design = self.project.files(), copy.deepcopy(self._design)
+        self._nullable = nullable_columns() | (self._nullable if self._waits else set())
         runs = self._rng.choice((1, 1, 2, 3))
         may_ask = any([self._develop(design) for _ in range(runs)])
         if not self.project.passes_check():
@@ -68,17 +70,17 @@ class History:
         developer = Developer(design, self._rng)
         self.project.log.write(f"# {[developer.change() for _ in range(self._rng.choice((1, 1, 2, 3)))]}\n")
         self.project.make_migrations(design, developer.renames, {**removable, **constant_defaults(design)})
+        self._nullable |= nullable_columns()
         return developer.may_ask
 
     def _deploy(self, old: Application, new: Application) -> None:
-        shared = old.columns & new.columns
         self.project.migrate("--pre-deploy", after_each=old.create)
         own = old.create()
         new.create()
-        old.read(shared)
+        old.read(self._nullable)
         old.delete(own)  # a row that new code refers to is protected by the new foreign key
         old.create()
-        new.read(shared)
+        new.read(self._nullable)
         new.delete()
         self._running, self._waits = new, self._rng.random() < 0.25
         if not self._waits:

@@ -167,6 +167,12 @@ class SplitTest(unittest.TestCase):
         found = staged([model("shop.A")], [model("shop.B", {"db_table": "shop_a"})])
         self.assertEqual(found, {"shop": [(NONE, ["AlterModelTable", "RenameModel"])]})
 
+    def test_another_app_depends_on_the_rename_of_a_model(self) -> None:
+        old = [model("shop.A"), model("auth.User", gone=key("shop.A", null=True))]
+        new = [model("shop.B", {"db_table": "shop_a"}), model("auth.User", added=key("shop.B", default=1))]
+        stage, operations = staged(old, new)["auth"][0]
+        self.assertEqual((stage, operations[:2]), (PRE, ["AlterField", "AddField"]))
+
     def test_a_later_run_passes_the_post_deploy_migration_of_an_earlier_one(self) -> None:
         runs = [model("shop.A", a=f.TextField(null=True))], [model("shop.A")]
         self.assertEqual(staged(*runs, [model("shop.A", b=f.TextField(null=True))]), {"shop": [(PRE, ["AddField"]), (NONE, [])]})

@@ -4,7 +4,7 @@ The entry points are ``planning`` for ``migrate``, ``writing`` for ``makemigrati
 
 - ``inference`` decides the stage of a migration, from ``config``, ``operations``, ``fields`` and ``sql``.
 - ``findings`` decides whether it can ship in that stage, from ``reviewer`` and ``constraints``.
-- ``split`` writes migrations that can, from ``halves``, ``footprints`` and ``waiting``.
+- ``split`` writes migrations that can, from ``halves``, ``renames``, ``footprints`` and ``waiting``.
 
 This module does not import Django, so that ``settings.py`` can import :class:`Stage`.
 """

@@ -1,4 +1,4 @@
-"""The system check that reports migrations that cannot ship. It runs only with SYZYGY_STAGES.
+"""The system check that reports migrations that cannot ship. ``manage.py check --tag migrations`` runs it alone. It needs SYZYGY_STAGES.
 
 Migrations from before ``makemigrations`` wrote stages are only required to have one: they are probably applied. The database is queried only
 if a recent pre-deploy migration depends on a post-deploy one.
@@ -100,11 +100,11 @@ def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.Chec
 def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
     graph, reasons = inference.graph, deferred(inference)
     pairs = {
-        (key, reasons[parent.key])
+        (key, blocker)
         for key in keys
         for parent in graph.node_map[key].parents
-        if parent.key in reasons
-        and inference.verdict(key).kind is Kind.PRE_DEPLOY
+        for blocker in reasons.get(parent.key, ())
+        if inference.verdict(key).kind is Kind.PRE_DEPLOY
         and sum(later[0] == key[0] for later in graph.backwards_plan(key)) <= RECENT_MIGRATIONS
     }
     applied = _applied(inference.connection) if pairs else set()

@@ -2,7 +2,7 @@
 
 import operator
 from decimal import Decimal
-from typing import Any, FrozenSet, Iterator, NamedTuple, Optional, Set
+from typing import Any, FrozenSet, Iterator, NamedTuple, Optional, Set, Tuple
 
 from django.db.models import CheckConstraint, Q, UniqueConstraint
 
@@ -26,9 +26,14 @@ def key_of(constraint: Any) -> Optional[UniqueKey]:
     return UniqueKey(frozenset(constraint.fields), constraint.condition, getattr(constraint, "nulls_distinct", None) is not False)
 
 
+def together(model: Any, option: str = "unique_together") -> Set[Tuple[str, ...]]:
+    """After RenameField, Django keeps the option as lists."""
+    return {tuple(names) for names in model.options.get(option) or ()}
+
+
 def unique_keys(model: Any) -> Iterator[UniqueKey]:
     yield from (UniqueKey(frozenset([name])) for name, field in model.fields.items() if field.unique)
-    yield from (UniqueKey(frozenset(names)) for names in model.options.get("unique_together") or ())
+    yield from (UniqueKey(frozenset(names)) for names in together(model))
     yield from filter(None, map(key_of, model.options.get("constraints", ())))
 
 

@@ -91,8 +91,9 @@ def _key(migration: Any) -> Key:
 
 
 def _stages(inference: Inference, keys: AbstractSet[Key]) -> Dict[Key, Kind]:
+    """One that fits either stage may be deferred, so it cannot rely on what is new."""
     kinds = {key: inference.verdict(key).kind for key in keys if not inference.config.is_historical(key)}
-    return {key: kind if kind is Kind.POST_DEPLOY else Kind.PRE_DEPLOY for key, kind in kinds.items()}
+    return {key: Kind.POST_DEPLOY if kind in (Kind.POST_DEPLOY, Kind.EITHER) else Kind.PRE_DEPLOY for key, kind in kinds.items()}
 
 
 def _objections(inference: Inference, ordered: List[Any], stages: Mapping[Key, Kind], together: bool) -> Iterator[Finding]:

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from ..database_defaults import per_row_sql
 from ..operations import DropDatabaseDefault, SetDatabaseDefault
-from .constraints import UniqueKey, allowing_both, is_tighter
+from .constraints import UniqueKey, allowing_both, is_tighter, together
 from .fields import db_default, has_shareable_default, implicit_default, is_required, is_text
 from .operations import has_table, model_of
 from .reviewer import Reviewer
@@ -149,7 +149,7 @@ class Halves:
 
     def _alter_unique_together(self, model: Any, whole: Piece) -> List[Piece]:
         """The keys whose removal needs a decision are removed first, on their own."""
-        before, after = set(model.options.get("unique_together") or ()), set(whole.operation.option_value or ())
+        before, after = together(model), set(whole.operation.option_value or ())
         verdicts = {names: self._reviewer.of_removed_key(model, UniqueKey(frozenset(names))) for names in sorted(before - after)}
         unclear = [names for names, verdict in verdicts.items() if verdict.kind is Kind.AMBIGUOUS]
         if not unclear:

@@ -13,6 +13,7 @@ from django.db.migrations.state import ProjectState
 from django.db.models import NOT_PROVIDED, CheckConstraint
 
 from .config import parse_stage
+from .constraints import together
 from .fields import alterations, column, db_default, judge_addition
 from .verdict import EITHER, Verdict, ambiguous, combine, given, post, pre
 
@@ -120,7 +121,7 @@ class Judge:
         if isinstance(operation, migrations.RemoveConstraint):
             return post(f"removes constraint {operation.name}")
         if isinstance(operation, (migrations.AlterUniqueTogether, migrations.AlterIndexTogether)):
-            old, new = set(options.get(operation.option_name) or ()), set(operation.option_value or ())
+            old, new = together(state.models[app, model], operation.option_name), set(operation.option_value or ())
             only_indexes = old < new and isinstance(operation, migrations.AlterIndexTogether)
             return EITHER if old == new else (pre if only_indexes else post)(f"changes {operation.option_name} of {model}")
         if isinstance(operation, migrations.AlterOrderWithRespectTo):

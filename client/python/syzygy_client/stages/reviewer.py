@@ -12,7 +12,7 @@ from django.db.migrations.utils import resolve_relation
 from django.db.models import NOT_PROVIDED
 
 from ..operations import DropDatabaseDefault, SetDatabaseDefault
-from .constraints import UniqueKey, condition_of, involved_fields, is_tighter, key_of, named, unique_keys
+from .constraints import UniqueKey, condition_of, involved_fields, is_tighter, key_of, named, together, unique_keys
 from .fields import alterations, db_default, has_shareable_default, is_required, judge_addition
 from .operations import Judge, has_table, model_of
 from .verdict import EITHER, Verdict, ambiguous, post, pre
@@ -94,7 +94,7 @@ class Reviewer(Judge):
             old = self.replaced_checks.get((model.app_label, operation.constraint.name))
             return [pre(f"loosens constraint {old.name}")] if old and is_tighter(operation.constraint, old) else []
         if isinstance(operation, migrations.AlterUniqueTogether):
-            before, after = set(model.options.get("unique_together") or ()), set(operation.option_value or ())
+            before, after = together(model), set(operation.option_value or ())
             removed = [self.of_removed_key(model, UniqueKey(frozenset(names))) for names in sorted(before - after)]
             return removed + [post(f"makes {_described(model, names)} unique", "new-unique") for names in sorted(after - before)]
         return []

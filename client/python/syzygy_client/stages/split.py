@@ -4,10 +4,9 @@ Operations change their order only if their footprints do not conflict. A pre-de
 migration unless it has to. The app's last new migration does, so that the graph keeps one leaf.
 """
 
-import copy
 import enum
 from dataclasses import dataclass
-from typing import Any, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from django.db import migrations
 from django.db.migrations.autodetector import MigrationAutodetector
@@ -15,15 +14,15 @@ from django.db.migrations.state import ProjectState
 
 from . import Stage
 from .config import Key
+from .constraints import together
 from .footprints import Footprint, footprint
 from .halves import AskDefault, Halves
 from .inference import Inference
 from .operations import advance
+from .renames import Changes, renames_first
 from .reviewer import Reviewer
 from .verdict import UNKNOWN_EFFECT, Kind, Verdict, ambiguous
 from .waiting import Waiting
-
-Changes = Dict[str, List[Any]]  # new migrations by app, in order
 
 
 class Staged(NamedTuple):
@@ -48,13 +47,15 @@ class _Step:
     verdict: Verdict
     footprint: Footprint
     follows: List[Key]  # the waiting migrations that it conflicts with
+    before: Sequence["_Step"] = ()  # the earlier steps that it conflicts with
     is_needed_early: bool = False
     group: _Group = _Group.EARLY
+    migration: Any = None  # the new migration, once it is built
 
 
 def split(changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "") -> List[Staged]:
     """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified."""
-    waiting, ordered = Waiting(inference), _with_tables_named_first(_in_order(changes))
+    waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
     steps = _steps(ordered, Reviewer(waiting.state.clone(), final, inference.connection), waiting, ask_default, inference.connection)
     _assign_groups(steps)
@@ -69,12 +70,13 @@ def _key(migration: Any) -> Key:
 
 
 def _in_order(changes: Changes) -> List[Any]:
-    """The autodetector has ruled out cycles."""
+    """Models are renamed as early as possible, because the operations of other apps use the new names without depending on the rename."""
     left = {_key(migration): migration for app in sorted(changes) for migration in changes[app]}
     ordered: List[Any] = []
     while left:
         ready = [key for key, migration in left.items() if not any(tuple(one) in left for one in migration.dependencies)]
-        ordered += [left.pop(key) for key in ready or list(left)]
+        renaming = [key for key in ready if any(isinstance(one, migrations.RenameModel) for one in left[key].operations)]
+        ordered += [left.pop(key) for key in renaming or ready or list(left)]
     return ordered
 
 
@@ -92,7 +94,8 @@ def _comparable(state: ProjectState) -> Dict[Key, Any]:
 
     def options(model: Any) -> Dict[str, Any]:
         by_name = {kind: {one.name: one for one in model.options.get(kind, ())} for kind in ("indexes", "constraints")}
-        return {name: value for name, value in {**model.options, **by_name}.items() if value}
+        sets = {kind: together(model, kind) for kind in ("unique_together", "index_together")}
+        return {name: value for name, value in {**model.options, **by_name, **sets}.items() if value}
 
     return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
 
@@ -109,28 +112,13 @@ def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, ask_default
     return steps
 
 
-def _with_tables_named_first(ordered: List[Any]) -> List[Any]:
-    """Django renames a model and its table, and then applies db_table. In the other order, a table that keeps its name is not touched."""
-    ordered = [copy.copy(migration) for migration in ordered]
-    for migration in ordered:
-        migration.operations = list(migration.operations)
-    found = [(migration, operation) for migration in ordered for operation in migration.operations]
-    renames = {(owner.app_label, one.new_name_lower): (owner, one) for owner, one in found if type(one) is migrations.RenameModel}
-    for migration, naming in found:
-        if type(naming) is migrations.AlterModelTable and naming.table and (migration.app_label, naming.name_lower) in renames:
-            owner, rename = renames[migration.app_label, naming.name_lower]
-            migration.operations.remove(naming)
-            owner.operations.insert(owner.operations.index(rename), migrations.AlterModelTable(rename.old_name_lower, naming.table))
-    return ordered
-
-
 def _assign_groups(steps: List[_Step]) -> None:
     for number, step in reversed(list(enumerate(steps))):
         needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
         step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
     for number, step in enumerate(steps):
-        before = [earlier for earlier in steps[:number] if earlier.footprint.conflicts(step.footprint)]
-        last = max(before, key=lambda earlier: earlier.group, default=None)
+        step.before = [earlier for earlier in steps[:number] if earlier.footprint.conflicts(step.footprint)]
+        last = max(step.before, key=lambda earlier: earlier.group, default=None)
         step.group = max(_own_group(step), last.group if last else _Group.EARLY)
         if last and step.group is _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
             why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
@@ -178,6 +166,7 @@ class _Assembly:
         if app in self._latest:
             loose = self._loose_leaves[app] if group is _Group.LATE else []
             needs = [*loose, _key(self._latest[app]), *(one for one in needs if one[0] != app)]
+        needs += (_key(one.migration) for step in steps for one in step.before if one.original.app_label != app)
         for key in follows:
             if not self._waiting.is_before(key, needs):
                 needs = [*(one for one in needs if one[0] != key[0] or not self._waiting.is_before(tuple(one), [key])), key]
@@ -188,8 +177,10 @@ class _Assembly:
         initial = original.initial if group is _Group.EARLY else None
         migration = self._migration(app, [step.operation for step in steps], needs, self._name, initial)
         self._replacements[_key(original)] = [_key(migration)]
+        for step in steps:
+            step.migration = migration
         self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if not self._waiting.is_before(leaf, needs)]
-        waits_for = () if group is _Group.LATE else tuple(dict.fromkeys(self._waiting.reasons[key] for key in follows))
+        waits_for = () if group is _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
         self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for))
 
     def _migration(self, app: str, operations: List[Any], dependencies: List[Any], name: str, initial: Optional[bool] = None) -> Any:

@@ -13,15 +13,15 @@ from .operations import advance
 from .verdict import Kind
 
 
-def deferred(inference: Inference) -> Dict[Key, Key]:
-    """The migrations that ``--pre-deploy`` would skip if all were pending, each with the post-deploy migration that is the reason."""
-    reasons: Dict[Key, Key] = {}
+def deferred(inference: Inference) -> Dict[Key, Set[Key]]:
+    """The migrations that ``--pre-deploy`` would skip if all were pending, each with the post-deploy migrations that are the reason."""
+    reasons: Dict[Key, Set[Key]] = {}
     for migration in inference.ordered:
         key = (migration.app_label, migration.name)
         kind = None if inference.config.is_historical(key) else inference.verdict(key).kind
-        behind = [reasons[parent.key] for parent in sorted(inference.graph.node_map[key].parents) if parent.key in reasons]
+        behind = {reason for parent in inference.graph.node_map[key].parents for reason in reasons.get(parent.key, ())}
         if kind is Kind.POST_DEPLOY or (kind is Kind.EITHER and behind):
-            reasons[key] = key if kind is Kind.POST_DEPLOY else behind[0]
+            reasons[key] = {key} if kind is Kind.POST_DEPLOY else behind
     return reasons
 
 

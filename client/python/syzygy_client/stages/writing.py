@@ -17,8 +17,9 @@ from .findings import Finding
 from .halves import Halves
 from .inference import GENERATED, QUESTION, Inference, Origin
 from .operations import advance
+from .renames import Changes
 from .reviewer import Reviewer
-from .split import Changes, Staged, split
+from .split import Staged, split
 from .verdict import UNKNOWN_EFFECT, Kind, Verdict
 from .waiting import deferred
 

@@ -21,7 +21,6 @@ class Application:
         self._design, self._numbers, self._cells = copy.deepcopy(design), numbers, cells
         registry = ProjectState.from_apps(apps).apps
         self._classes = {model: registry.get_model(model.app, model.name) for model in self._design.models}
-        self.columns = {(one._meta.db_table, field.column) for one in self._classes.values() for field in one._meta.concrete_fields}
 
     def create(self) -> list[Any]:
         """A row of each model with every field, and two with the fewest."""
@@ -43,13 +42,13 @@ class Application:
             return self._create(field.target, False)
         return field.allowed[-1] if field.allowed else TYPES[field.type].value(next(self._numbers))
 
-    def read(self, shared: set[tuple[str, str]]) -> None:
-        """Reads all rows, and saves the newest. In the `shared` columns, the other release may have written NULL on purpose."""
+    def read(self, nullable: set[tuple[str, str]]) -> None:
+        """Reads all rows, and saves the newest. `nullable`: the columns that another version of the models allows to be NULL."""
         for one in self._classes.values():
             rows, table = list(one.objects.order_by("pk")), one._meta.db_table
             for row, field in itertools.product(rows, one._meta.concrete_fields):
                 found, where = getattr(row, field.attname), f"{table}.{field.column} of row {row.pk}"
-                assert found is not None or field.null or (table, field.column) in shared, f"{where} is NULL"
+                assert found is not None or field.null or (table, field.column) in nullable, f"{where} is NULL"
                 written = self._cells.get((table, row.pk, field.column), found)
                 assert found == written, f"{where} is {found!r}, and {written!r} was written"
             for row in rows[-2:]:
@@ -64,6 +63,11 @@ class Application:
                 ).delete()
                 connection.check_constraints()
                 transaction.set_rollback(True)
+
+
+def nullable_columns() -> set[tuple[str, str]]:
+    """Of the installed models."""
+    return {(model._meta.db_table, field.column) for model in apps.get_models() for field in model._meta.concrete_fields if field.null}
 
 
 def _is_needed(field: Field) -> bool:

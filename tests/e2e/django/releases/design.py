@@ -143,6 +143,8 @@ class Developer:
         return True
 
     def add_field(self, model: Model) -> bool:
+        if any(new == model.name for _, new in self.renames):
+            return False
         rng, kind = self._rng, self._rng.choice(self.design.types)
         defaults = TYPES[kind].defaults
         choices: list[dict[str, str]] = [{"null": "True"}]
