@@ -68,8 +68,15 @@ class Process:
             command += [f"--reuid={user}", f"--regid={user}", "--init-groups"]
         self._log = log
         with open(log, "wb") as output:
+            # In the test runner's group, a stopped process would get SIGCONT from the kernel when the shell that started the runner exits.
             self.popen = subprocess.Popen(
-                [*command, "--", *arguments], stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, env=env, cwd="/"
+                [*command, "--", *arguments],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                env=env,
+                cwd="/",
+                process_group=0,
             )
 
     def output(self) -> str:
