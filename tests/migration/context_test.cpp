@@ -124,6 +124,13 @@ TEST(Cleanup, IsSplitOffWithItsUniqueIndex) {
   EXPECT_THAT(parts_of(added + index), ElementsAre("SPLIT_STAGE_NEEDED"));
 }
 
+TEST(Cleanup, ThatSelectsMoreThanTheNullsIsNotSplitWithoutAnAnswer) {
+  const std::string sql =
+      "UPDATE teams SET org = 0 WHERE org IS NULL OR org < 5; ALTER TABLE teams ALTER org SET NOT NULL";
+  EXPECT_EQ(stage_of(sql), kPost);
+  EXPECT_THAT(parts_of(sql), ElementsAre("SPLIT_STAGE_NEEDED"));
+}
+
 TEST(Context, KeepsTheStagesAndPlanHashesOfReleasedClients) {
   StageRules fallback;
   fallback.fallback_all = kPre;

@@ -48,6 +48,14 @@ auto pre_deploy(const std::string& text) { return AllOf(StartsWith("pre_deploy "
 auto post_deploy(const std::string& text) { return AllOf(StartsWith("post_deploy "), HasSubstr(text)); }
 auto refusal(const std::string& text) { return ElementsAre(AllOf(StartsWith("SPLIT_"), HasSubstr(text))); }
 
+TEST(Cleanups, RunInBatchesIfTheValueComesFromTheRow) {
+  const std::string table = "CREATE TABLE t (id int PRIMARY KEY, n int)";
+  const std::string required = " WHERE n IS NULL; ALTER TABLE t ALTER n SET NOT NULL";
+  EXPECT_THAT(files_of(table, "UPDATE t SET n = id * 2" + required).front(), post_deploy("COMMIT;"));
+  EXPECT_THAT(files_of(table, "UPDATE t SET n = (SELECT max(n) + 1 FROM t)" + required).front(),
+              Not(HasSubstr("COMMIT;")));
+}
+
 TEST(Conversions, MayDependOnlyOnTheRow) {
   const Schema schema = schema_after(
       "CREATE DOMAIN moment AS timestamptz; CREATE FUNCTION steady(int) RETURNS int IMMUTABLE RETURN 1;"

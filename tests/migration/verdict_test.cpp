@@ -71,6 +71,10 @@ TEST(Verdict, OrdinaryMigrationsShip) {
            "ALTER TABLE users ADD phone text, ADD vip boolean NOT NULL DEFAULT false",
            "ALTER TABLE users ADD seen timestamptz; UPDATE users SET seen = now() WHERE seen IS NULL",
            "ALTER TABLE users ADD plan text; UPDATE users SET plan = 'free'",
+           "UPDATE users u SET fax = name FROM teams WHERE teams.id = team AND u.fax IS NULL; ALTER TABLE users ALTER "
+           "fax SET NOT NULL",
+           "DELETE FROM users WHERE fax IS NULL OR users.age IS NULL; ALTER TABLE users ALTER fax SET NOT NULL, ALTER "
+           "age SET NOT NULL",
            "ALTER TABLE users DROP fax, DROP level, DROP team",
            "ALTER TABLE users ALTER level DROP DEFAULT; ALTER TABLE users DROP level",
            "ALTER TABLE users DROP email; DROP TABLE users",
@@ -117,6 +121,10 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE teams ADD size int; UPDATE teams SET size = (SELECT count(*) FROM users)", "stale-fill"},
       {"CREATE TABLE faxes (number text); INSERT INTO faxes SELECT fax FROM users", "stale-copy"},
       {"CREATE TABLE people AS SELECT * FROM users; DROP TABLE users", "late-addition"},
+      {"UPDATE users SET fax = '-' WHERE fax IS NULL OR fax = ''; ALTER TABLE users ALTER fax SET NOT NULL",
+       "broad-cleanup"},
+      {"DELETE FROM users USING users AS other WHERE other.age IS NULL; ALTER TABLE users ALTER age SET NOT NULL",
+       "broad-cleanup"},
       {"ALTER TABLE users ALTER age TYPE numeric", "change-type"},
       {"ALTER TABLE users ALTER settings TYPE jsonb", "change-type"},
       {"ALTER TABLE users ALTER score TYPE numeric(8,6)", "late-type-change"},

@@ -2,6 +2,7 @@
 # (headers only: its functions are in libpg_query).
 syzygy_library(syzygy_migration_rewrite backfill.cpp bridge.cpp bridge_pieces.cpp chunks.cpp column_pieces.cpp constraint_pieces.cpp conversion.cpp
   deparse.cpp fill_pieces.cpp layout.cpp own_transactions.cpp pieces.cpp preconditions.cpp rename_pieces.cpp schedule.cpp split.cpp sqlite_pieces.cpp
-  staged_write.cpp type_pieces.cpp derived_pieces.cpp positional_use.cpp purpose.cpp split_verdict.cpp lineage.cpp)
+  staged_write.cpp type_pieces.cpp derived_pieces.cpp positional_use.cpp purpose.cpp split_verdict.cpp lineage.cpp
+  draft.cpp draft_checks.cpp draft_text.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

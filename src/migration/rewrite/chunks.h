@@ -34,4 +34,10 @@ Chunks cut_chunks(Dialect dialect, std::string_view text, const std::vector<Stat
 // The text without the lines that are directives of ours or of another tool, and without the header of split.
 std::string without_directives(std::string_view text);
 
+// With a line break at its end, unless it is empty.
+inline std::string ended(std::string text) {
+  if (!text.empty() && !text.ends_with('\n')) text += "\n";
+  return text;
+}
+
 }  // namespace syzygy

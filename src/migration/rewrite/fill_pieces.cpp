@@ -96,7 +96,9 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
   const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, schema_);
   if ((!staged_ && !needs_upkeep) || action.columns.empty()) return std::nullopt;
   // A cleanup or the project's setting has given it a stage, and it fills no new column.
-  if (classified.changes_rows && classified.classification.verdict != Verdict::kAmbiguous) return std::nullopt;
+  if (classified.changes_rows && classified.classification.verdict != Verdict::kAmbiguous) {
+    return classified.classification.verdict == Verdict::kPostDeploy ? clean_in_batches(action) : std::nullopt;
+  }
   const std::string fills = "fills column " + action.columns.front() + " of " + describe(action.object);
   if (analysis_->actions.size() > 1) {
     if (!is_pre(classified) || options_.unclear == Stage::kPreDeploy) return std::nullopt;
@@ -144,6 +146,25 @@ Rewriter::Treated Rewriter::fill(const Action& action, const ClassifiedAction& c
     }
   }
   return fill_as_staged(action, null_marks_rows ? repeatable : std::nullopt, !needs_upkeep);
+}
+
+// Replacing NULLs by a value from the same row gives the same result in batches as in one statement.
+std::optional<std::vector<Piece>> Rewriter::clean_in_batches(const Action& action) {
+  const std::string& name = action.columns.front();
+  const auto value = value_for_all_rows(statement_);
+  const KnownColumn* known = schema_.column(action.object, name);
+  if (!value || known == nullptr || action.fills_nulls != name || analysis_->actions.size() > 1) return std::nullopt;
+  const Conversion conversion = analyze_conversion(schema_, action.object, *value, known->type);
+  if (conversion.varies || conversion.has_subquery || !conversion.functions.empty()) return std::nullopt;
+  if (!unsupported_feature(schema_, {.table = action.object, .table_sql = {}, .column = name}).empty())
+    return std::nullopt;
+  const std::string column = sql_name(name);
+  Piece update =
+      backfill_piece(action, name, {table_of(action), column + " = " + *value, column + " IS NULL", Filled::kByNobody});
+  update.stage = Stage::kPostDeploy;
+  update.step = 0;
+  update.acts_as = *analysis_;
+  return Pieces{principal(std::move(update))};
 }
 
 std::vector<Piece> Rewriter::before_and_after(const std::string& repeatable) {

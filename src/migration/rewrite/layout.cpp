@@ -108,11 +108,6 @@ std::string depends_marker(const Migration& migration, const std::vector<std::st
 }
 constexpr std::string_view kOutside = "-- syzygy:no-transaction\n";
 
-std::string ended(std::string text) {
-  if (!text.empty() && !text.ends_with('\n')) text += "\n";
-  return text;
-}
-
 // goose and sql-migrate split at semicolons unless a statement's start and end are marked.
 std::string with_brackets(Dialect dialect, const std::string& text, const std::string& prefix) {
   const auto statements = split_statements(dialect, text, "");

@@ -161,6 +161,7 @@ class Rewriter {
   // fill_pieces.cpp
   Treated fill(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] std::optional<Pieces> fill_with_constant(const Action& action, const std::string& value);
+  std::optional<std::vector<Piece>> clean_in_batches(const Action& action);
   Treated fill_as_staged(const Action& action, const std::optional<std::string>& repeatable, bool constant);
   static Pieces before_and_after(const std::string& repeatable);
   Treated set_default(const Action& action);

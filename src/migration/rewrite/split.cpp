@@ -1,40 +1,25 @@
 #include "migration/rewrite/split.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdint>
-#include <map>
 #include <set>
-#include <span>
 #include <utility>
 
-#include "base/name.h"
-#include "migration/plan/privilege_changes.h"
-#include "migration/rewrite/chunks.h"
+#include "migration/rewrite/draft.h"
+#include "migration/rewrite/draft_checks.h"
+#include "migration/rewrite/draft_text.h"
 #include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
-#include "migration/sql/generated/pattern.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/sqlite_replay.h"
 #include "migration/stage/context.h"
-#include "migration/stage/lookahead.h"
-#include "migration/stage/transaction.h"
 
 namespace syzygy {
 namespace {
-
-struct Half {
-  std::vector<Statement> statements;
-  std::vector<Analysis> analyses;
-  Chunks chunks;
-  std::size_t first = 0;  // excluding an enclosing BEGIN and COMMIT
-  std::size_t last = 0;
-};
 
 bool has_copy_rows(const Script& script) {
   Lexer lexer(Dialect::kPostgres, script.text);
@@ -43,38 +28,6 @@ bool has_copy_rows(const Script& script) {
   }
   return false;
 }
-
-Result<Half> read_half(Dialect dialect, const Script& script) {
-  Half half;
-  auto statements = statements_of(dialect, script);
-  if (!statements) return std::unexpected(statements.error());
-  half.statements = std::move(*statements);
-  for (const Statement& statement : half.statements)
-    half.analyses.push_back(analyze_statement(dialect, statement.text));
-  auto mode = transaction_mode(dialect, script, half.statements, half.analyses);
-  // A statement that cannot run in a transaction gets its own file. Other errors are returned.
-  if (!mode && mode.error().reason != "NOT_IN_TRANSACTION") return std::unexpected(mode.error());
-  half.chunks = cut_chunks(dialect, script.text, half.statements);
-  half.last = half.statements.size();
-  if (mode && !script.no_transaction && (!mode->atomic || mode->begin != 0)) {
-    return failure(ErrorCode::kFailedPrecondition, "TRANSACTION_CONTROL",
-                   script.path +
-                       ": the file mixes its own BEGIN and COMMIT with other statements; remove them, since each split "
-                       "file already runs in a transaction",
-                   {{"file", script.path}});
-  }
-  if (mode && mode->unwrap) {
-    ++half.first;
-    --half.last;
-    // Move their comments to the neighbouring statements.
-    const std::string lead = half.chunks.statements.front().before;
-    half.chunks.statements[half.first].before.insert(0, lead);
-    half.chunks.rest.insert(0, half.chunks.statements.back().before);
-  }
-  return half;
-}
-
-bool related(const ObjectName& a, const ObjectName& b) { return !a.name.empty() && same_object(a, b); }
 
 // A stage that an earlier split chose answers no question.
 std::optional<Stage> authors_stage(const Migration& migration, const SplitOptions& options) {
@@ -85,87 +38,72 @@ std::optional<Stage> authors_stage(const Migration& migration, const SplitOption
 class Splitter {
  public:
   Splitter(const Migration& migration, const Schema& before, const SplitOptions& options)
-      : migration_(migration),
-        directory_(before),
-        schema_(options.catalogue != nullptr ? *options.catalogue : before),
-        options_(options),
+      : draft_{migration, before, options.catalogue != nullptr ? *options.catalogue : before, options},
         answer_(authors_stage(migration, options)) {
-    if (!options_.unclear) options_.unclear = migration.up.stage;
+    if (!draft_.options.unclear) draft_.options.unclear = migration.up.stage;
   }
 
   Result<SplitResult> split() {
-    auto up = read_half(options_.dialect, migration_.up);
+    auto up = read_half(draft_.options.dialect, draft_.migration.up);
     if (!up) return std::unexpected(up.error());
-    up_ = std::move(*up);
-    if (up_.first == up_.last) return nothing("it has no statements");
-    if (up_.last - up_.first > kSplitStatementsMax) {
-      return refuse(up_.first, "SPLIT_NOT_UNDERSTOOD",
-                    "the file has more than " + std::to_string(kSplitStatementsMax) +
-                        " statements, the limit for split; move the data statements to a separate migration");
+    draft_.up = std::move(*up);
+    if (draft_.up.first == draft_.up.last) return nothing("it has no statements");
+    if (draft_.up.last - draft_.up.first > kSplitStatementsMax) {
+      return draft_.refuse(draft_.up.first, "SPLIT_NOT_UNDERSTOOD",
+                           "the file has more than " + std::to_string(kSplitStatementsMax) +
+                               " statements, the limit for split; move the data statements to a separate migration");
     }
-    if (migration_.up.stage && migration_.up.text.contains(kGeneratedTag)) return nothing("it was generated by split");
-    qualify(options_.dialect, up_.analyses, directory_, migration_.schema);
-    effects_ = options_.effects.size() == up_.analyses.size() ? options_.effects : up_.analyses;
-    if (options_.dialect == Dialect::kSqlite) qualify(options_.dialect, effects_, directory_);
-    Schema after = directory_;
-    classified_ = classify(effects_, migration_.up.no_transaction, options_.stages.new_constraint, after);
-    if (!options_.unclear) use_context();
-    if (options_.dialect == Dialect::kSqlite && migration_.up.no_transaction) return as_a_whole();
-    if (auto cut = cut_into_pieces(has_post_stage()); !cut) return std::unexpected(cut.error());
+    if (draft_.migration.up.stage && draft_.migration.up.text.contains(kGeneratedTag))
+      return nothing("it was generated by split");
+    qualify(draft_.options.dialect, draft_.up.analyses, draft_.directory, draft_.migration.schema);
+    draft_.effects =
+        draft_.options.effects.size() == draft_.up.analyses.size() ? draft_.options.effects : draft_.up.analyses;
+    if (draft_.options.dialect == Dialect::kSqlite) qualify(draft_.options.dialect, draft_.effects, draft_.directory);
+    Schema after = draft_.directory;
+    draft_.classified =
+        classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
+    if (!draft_.options.unclear) use_context();
+    if (draft_.options.dialect == Dialect::kSqlite && draft_.migration.up.no_transaction) return as_a_whole();
+    if (auto cut = cut_into_pieces(draft_.has_post_stage()); !cut) return std::unexpected(cut.error());
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
     // that.
-    if (!has_post_stage() && rewritten_) {
+    if (!draft_.has_post_stage() && draft_.rewritten) {
       if (auto cut = cut_into_pieces(true); !cut) return std::unexpected(cut.error());
     }
-    if (auto apart = check_columns(); !apart) return std::unexpected(apart.error());
-    for (Piece& piece : pieces_) {
+    if (auto apart = check_columns(draft_); !apart) return std::unexpected(apart.error());
+    for (Piece& piece : draft_.pieces) {
       // Without its text a statement needs all columns, so a COMMENT follows any change to its table.
-      const bool follows = piece.neutral && options_.dialect == Dialect::kPostgres;
+      const bool follows = piece.neutral && draft_.options.dialect == Dialect::kPostgres;
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
-      piece.footprint = footprint_of(options_.dialect, {written}, {piece.analysis}, directory_);
+      piece.footprint = footprint_of(draft_.options.dialect, {written}, {piece.analysis}, draft_.directory);
     }
-    assign_stages(pieces_, schema_);
+    assign_stages(draft_.pieces, draft_.schema);
     drop_impossible_repeats();
-    if (auto ordered = check_order(); !ordered) return std::unexpected(ordered.error());
-    if (auto whole = check_copies(); !whole) return std::unexpected(whole.error());
-    if (auto current = check_snapshots(); !current) return std::unexpected(current.error());
-    if (auto kept = check_types(); !kept) return std::unexpected(kept.error());
-    assign_rounds(pieces_);
+    if (auto apart = check_stages(draft_); !apart) return std::unexpected(apart.error());
+    assign_rounds(draft_.pieces);
     group_into_files();
-    if (auto closed = check_access(); !closed) return std::unexpected(closed.error());
-    if (auto last = check_drops(); !last) return std::unexpected(last.error());
-    if (auto whole = check_transaction(); !whole) return std::unexpected(whole.error());
-    if (files_.empty()) return nothing("it only changes settings");
-    const bool unchanged = !rewritten_ && files_.size() == 1;
-    if (!unchanged || needs_marker(files_.front().stage)) {
-      if (auto runs = check_isolation(); !runs) return std::unexpected(runs.error());
+    if (auto apart = check_files(draft_); !apart) return std::unexpected(apart.error());
+    if (draft_.files.empty()) return nothing("it only changes settings");
+    const bool unchanged = !draft_.rewritten && draft_.files.size() == 1;
+    if (!unchanged || needs_marker(draft_.files.front().stage)) {
+      if (auto runs = check_isolation(draft_); !runs) return std::unexpected(runs.error());
     }
     if (unchanged) {
-      if (needs_marker(files_.front().stage)) return with_marker(files_.front().stage);
-      const bool post = files_.front().stage == Stage::kPostDeploy;
+      if (needs_marker(draft_.files.front().stage)) return with_marker(draft_.files.front().stage);
+      const bool post = draft_.files.front().stage == Stage::kPostDeploy;
       return nothing(
-          "all of its statements are " + std::string(to_string(files_.front().stage)) + " and none has a safer form" +
+          "all of its statements are " + std::string(to_string(draft_.files.front().stage)) +
+          " and none has a safer form" +
           (post ? ", so it runs unchanged after the deployment" : ", so it runs unchanged before the deployment"));
     }
-    write_up();
-    if (migration_.down) {
-      if (auto down = write_down(); !down) return std::unexpected(down.error());
-    }
-    for (const File& file : files_) result_.parts.push_back(file.part);
-    result_.notes = std::move(notes_);
-    if (auto checked = check_parts(); !checked) return std::unexpected(checked.error());
-    return std::move(result_);
+    if (auto written = write_files(draft_); !written) return std::unexpected(written.error());
+    SplitResult result;
+    for (const DraftFile& file : draft_.files) result.parts.push_back(file.part);
+    result.notes = std::move(notes_);
+    return result;
   }
 
  private:
-  struct File {
-    Stage stage = Stage::kPreDeploy;
-    std::size_t round = 0;
-    bool outside = false;
-    std::vector<std::size_t> pieces;  // indexes into pieces_
-    SplitPart part;
-  };
-
   Result<SplitResult> nothing(std::string why) {
     SplitResult result;
     result.why_not = std::move(why);
@@ -174,73 +112,57 @@ class Splitter {
   }
 
   [[nodiscard]] Original original(bool staged) const {
-    return {up_.statements, effects_, migration_.schema, staged, answer_.has_value()};
+    return {draft_.up.statements, draft_.effects, draft_.migration.schema, staged, answer_.has_value()};
   }
 
   void use_context() {
-    auto context = read_in_context(effects_, classified_, options_.stages);
+    auto context = read_in_context(draft_.effects, draft_.classified, draft_.options.stages);
     if (!context) return;
-    decided_ = decide_stage(migration_, migration_.up, up_.statements, effects_, classified_, options_.stages).stage;
-    classified_ = std::move(context->classified);
+    decided_ = decide_stage(draft_.migration, draft_.migration.up, draft_.up.statements, draft_.effects,
+                            draft_.classified, draft_.options.stages)
+                   .stage;
+    draft_.classified = std::move(context->classified);
   }
 
   // Whether `migrate` would ask again, or choose another stage, unless the file records this one.
   [[nodiscard]] bool needs_marker(Stage stage) const {
-    if ((decided_ && decided_ != stage) || (options_.record_stage && answer_ == stage)) return true;
-    return migration_.up.stage != stage && std::ranges::any_of(classified_, [](const ClassifiedStatement& classified) {
+    if ((decided_ && decided_ != stage) || (draft_.options.record_stage && answer_ == stage)) return true;
+    return draft_.migration.up.stage != stage &&
+           std::ranges::any_of(draft_.classified, [](const ClassifiedStatement& classified) {
              return classified.whole.verdict == Verdict::kAmbiguous;
            });
   }
 
   // The unchanged migration with a stage marker.
   Result<SplitResult> with_marker(Stage stage) {
-    SplitPart part{stage, migration_.up.no_transaction, without_directives(migration_.up.text), {}};
-    if (migration_.down) {
-      part.down = without_directives(migration_.down->text);
-      part.down_no_transaction = migration_.down->no_transaction;
+    SplitPart part{stage, draft_.migration.up.no_transaction, without_directives(draft_.migration.up.text), {}};
+    if (draft_.migration.down) {
+      part.down = without_directives(draft_.migration.down->text);
+      part.down_no_transaction = draft_.migration.down->no_transaction;
     }
-    for (std::size_t i = up_.first; i < up_.last; ++i) {
-      if (classified_[i].whole.verdict == Verdict::kNeutral) continue;
-      for (const Action& action : effects_[i].actions) part.purposes.push_back(purpose_of(action));
+    for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) {
+      if (draft_.classified[i].whole.verdict == Verdict::kNeutral) continue;
+      for (const Action& action : draft_.effects[i].actions) part.purposes.push_back(purpose_of(action));
     }
     return SplitResult{{std::move(part)}, {}, std::move(notes_)};
   }
 
-  [[nodiscard]] bool has_post_stage() const {
-    return std::ranges::any_of(classified_, [&](const ClassifiedStatement& classified) {
-      return std::ranges::any_of(classified.actions, [&](const ClassifiedAction& one) {
-        const Verdict verdict = one.classification.verdict;
-        return verdict == Verdict::kPostDeploy ||
-               (verdict == Verdict::kAmbiguous && options_.unclear == Stage::kPostDeploy);
-      });
-    });
-  }
-
-  [[nodiscard]] std::string place(std::size_t statement) const {
-    return at(migration_.up.path, up_.statements[statement].place);
-  }
-
-  [[nodiscard]] std::unexpected<Error> refuse(std::size_t statement, std::string reason, const std::string& why) const {
-    return failure(ErrorCode::kFailedPrecondition, std::move(reason), place(statement) + ": " + why,
-                   {{"file", migration_.up.path}, {"line", std::to_string(up_.statements[statement].place.line)}});
-  }
-
   // For an SQLite file with its own BEGIN, COMMIT and PRAGMA statements, which cannot be split.
   Result<SplitResult> as_a_whole() {
-    Rewriter rewriter(options_, schema_, directory_, original(has_post_stage()), notes_);
+    Rewriter rewriter(draft_.options, draft_.schema, draft_.directory, original(draft_.has_post_stage()), notes_);
     std::optional<Stage> stage;
-    std::size_t settled = up_.first;
-    for (std::size_t i = up_.first; i < up_.last; ++i) {
-      auto pieces = rewriter.pieces_of(up_.statements[i].text, effects_[i], classified_[i], place(i),
-                                       migration_.up.path, up_.statements[i].place.line);
+    std::size_t settled = draft_.up.first;
+    for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) {
+      auto pieces = rewriter.pieces_of(draft_.up.statements[i].text, draft_.effects[i], draft_.classified[i],
+                                       draft_.place(i), draft_.migration.up.path, draft_.up.statements[i].place.line);
       if (!pieces) return std::unexpected(pieces.error());
       for (const Piece& piece : *pieces) {
         if (piece.neutral) continue;
         if (!piece.text.empty() || (stage && *stage != piece.stage)) {
-          return refuse(
+          return draft_.refuse(
               i, "SPLIT_REFUSED",
-              "\"" + excerpt(options_.dialect, up_.statements[i].text, 60) + "\" " +
-                  (piece.text.empty() ? "belongs to a different stage than the statement at " + place(settled)
+              "\"" + draft_.excerpt_of(i) + "\" " +
+                  (piece.text.empty() ? "belongs to a different stage than the statement at " + draft_.place(settled)
                                       : "needs rewriting") +
                   ", but a file that runs outside a transaction cannot be split, because its BEGIN, COMMIT and PRAGMA "
                   "statements apply to all of it. Recipe: move this statement to a separate migration");
@@ -256,9 +178,10 @@ class Splitter {
 
   // The range of SQLite statements that rebuild tables; empty, at the end of the file, if there are none.
   [[nodiscard]] std::pair<std::size_t, std::size_t> rebuilding() const {
-    std::pair range{up_.last, up_.last};
-    for (std::size_t i = up_.first; i < up_.last && options_.dialect == Dialect::kSqlite; ++i) {
-      if (std::ranges::find(effects_[i].actions, ActionDetail::kRebuild, &Action::detail) == effects_[i].actions.end())
+    std::pair range{draft_.up.last, draft_.up.last};
+    for (std::size_t i = draft_.up.first; i < draft_.up.last && draft_.options.dialect == Dialect::kSqlite; ++i) {
+      if (std::ranges::find(draft_.effects[i].actions, ActionDetail::kRebuild, &Action::detail) ==
+          draft_.effects[i].actions.end())
         continue;
       range = {std::min(range.first, i), i + 1};
     }
@@ -270,18 +193,19 @@ class Splitter {
     std::optional<Stage> stage;
     std::string settled;
     for (std::size_t i = first; i < end; ++i) {
-      for (const ClassifiedAction& one : classified_[i].actions) {
+      for (const ClassifiedAction& one : draft_.classified[i].actions) {
         const Classification& classification = one.classification;
         if (classification.verdict == Verdict::kNeutral) continue;
-        if (classification.verdict == Verdict::kAmbiguous && !options_.unclear) {
-          return refuse(i, "SPLIT_STAGE_NEEDED",
-                        "the rebuild " + classification.why + ". Pass --stage pre_deploy or --stage post_deploy");
+        if (classification.verdict == Verdict::kAmbiguous && !draft_.options.unclear) {
+          return draft_.refuse(
+              i, "SPLIT_STAGE_NEEDED",
+              "the rebuild " + classification.why + ". Pass --stage pre_deploy or --stage post_deploy");
         }
-        const Stage its = classification.verdict == Verdict::kAmbiguous    ? *options_.unclear
+        const Stage its = classification.verdict == Verdict::kAmbiguous    ? *draft_.options.unclear
                           : classification.verdict == Verdict::kPostDeploy ? Stage::kPostDeploy
                                                                            : Stage::kPreDeploy;
         if (stage && *stage != its) {
-          return refuse(
+          return draft_.refuse(
               i, "SPLIT_REFUSED",
               "the rebuild belongs to both stages: it " + settled + " (" + std::string(to_string(*stage)) + ") and " +
                   classification.why + " (" + std::string(to_string(its)) +
@@ -297,14 +221,14 @@ class Splitter {
   }
 
   Result<void> cut_into_pieces(bool staged) {
-    pieces_.clear();
+    draft_.pieces.clear();
     notes_.clear();
-    Rewriter rewriter(options_, schema_, directory_, original(staged), notes_);
+    Rewriter rewriter(draft_.options, draft_.schema, draft_.directory, original(staged), notes_);
     const auto [rebuild, rebuilt] = rebuilding();
     std::optional<Stage> of_rebuild;
-    for (std::size_t i = up_.first; i < up_.last; ++i) {
-      const Statement& statement = up_.statements[i];
-      const Analysis& analysis = effects_[i];
+    for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) {
+      const Statement& statement = draft_.up.statements[i];
+      const Analysis& analysis = draft_.effects[i];
       if (i == rebuild) {
         auto stage = stage_of_rebuild(rebuild, rebuilt);
         if (!stage) return std::unexpected(stage.error());
@@ -312,39 +236,39 @@ class Splitter {
       }
       if (i >= rebuild && i < rebuilt) {
         // Refuse the rebuild if any of its changes is refused.
-        auto looked = rewriter.pieces_of(statement.text, analysis, classified_[i], place(i), migration_.up.path,
-                                         statement.place.line);
+        auto looked = rewriter.pieces_of(statement.text, analysis, draft_.classified[i], draft_.place(i),
+                                         draft_.migration.up.path, statement.place.line);
         if (!looked) return std::unexpected(looked.error());
         Piece piece;
         piece.stage = of_rebuild.value_or(Stage::kPreDeploy);
         piece.statement = i;
         piece.command = looked->front().command;
         piece.sql = statement.text;
-        piece.analysis = up_.analyses[i];
-        pieces_.push_back(std::move(piece));
+        piece.analysis = draft_.up.analyses[i];
+        draft_.pieces.push_back(std::move(piece));
         continue;
       }
-      auto pieces = rewriter.pieces_of(statement.text, analysis, classified_[i], place(i), migration_.up.path,
-                                       statement.place.line);
+      auto pieces = rewriter.pieces_of(statement.text, analysis, draft_.classified[i], draft_.place(i),
+                                       draft_.migration.up.path, statement.place.line);
       if (!pieces) return std::unexpected(pieces.error());
       for (Piece& piece : *pieces) {
         piece.statement = i;
         piece.sql = piece.text.empty() || piece.acts_as ? statement.text : piece.text;
         piece.analysis = piece.acts_as        ? *piece.acts_as
-                         : piece.text.empty() ? up_.analyses[i]
+                         : piece.text.empty() ? draft_.up.analyses[i]
                                               : analysis_of(piece.text, rewriter.schema());
         const bool validates =
             std::ranges::count(piece.analysis.actions, ActionKind::kValidateConstraint, &Action::kind) > 0;
         piece.adopts = std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
           const bool index = action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kIndex;
-          const KnownTable* table = schema_.find_table(index ? action.on : action.object);
+          const KnownTable* table = draft_.schema.find_table(index ? action.on : action.object);
           return (index || action.kind == ActionKind::kAddConstraint) && table != nullptr && table->partitioned;
         });
         // A new table has no rows to read.
-        piece.scans = piece.scans || (validates && classified_[i].actions.front().use == Use::kInUse);
-        rewritten_ = rewritten_ || !piece.text.empty() || piece.needs_marker;
+        piece.scans = piece.scans || (validates && draft_.classified[i].actions.front().use == Use::kInUse);
+        draft_.rewritten = draft_.rewritten || !piece.text.empty() || piece.needs_marker;
         if (piece.text.empty() && analysis.in_transaction == InTransaction::kRefused) piece.outside = true;
-        pieces_.push_back(std::move(piece));
+        draft_.pieces.push_back(std::move(piece));
       }
     }
     keep_given_defaults();
@@ -360,353 +284,61 @@ class Splitter {
                same_object(action.object, of.object);
       });
     };
-    for (std::size_t i = pieces_.size(); i-- > 0;) {
-      const Action& drop = pieces_[i].analysis.actions.front();
-      if (pieces_[i].principal || drop.kind != ActionKind::kDropDefault) continue;
-      const bool given = std::any_of(pieces_.begin() + static_cast<std::ptrdiff_t>(i), pieces_.end(),
+    for (std::size_t i = draft_.pieces.size(); i-- > 0;) {
+      const Action& drop = draft_.pieces[i].analysis.actions.front();
+      if (draft_.pieces[i].principal || drop.kind != ActionKind::kDropDefault) continue;
+      const bool given = std::any_of(draft_.pieces.begin() + static_cast<std::ptrdiff_t>(i), draft_.pieces.end(),
                                      [&](const Piece& later) { return later.principal && sets_default(later, drop); });
-      if (given) pieces_.erase(pieces_.begin() + static_cast<std::ptrdiff_t>(i));
+      if (given) draft_.pieces.erase(draft_.pieces.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }
 
   void drop_impossible_repeats() {
-    for (std::size_t i = pieces_.size(); i-- > 0;) {
-      if (!pieces_[i].repeats || can_repeat(pieces_, pieces_[i])) continue;
-      notes_.push_back(place(pieces_[i].statement) +
+    for (std::size_t i = draft_.pieces.size(); i-- > 0;) {
+      if (!draft_.pieces[i].repeats || can_repeat(draft_.pieces, draft_.pieces[i])) continue;
+      notes_.push_back(draft_.place(draft_.pieces[i].statement) +
                        ": the UPDATE cannot run again after the deployment, because the migration removes something "
                        "that it may use; rows that old code inserts stay unfilled; fill them in a later migration if "
                        "they need a value");
-      pieces_.erase(pieces_.begin() + static_cast<std::ptrdiff_t>(i));
+      draft_.pieces.erase(draft_.pieces.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }
 
   // A column that the migration drops again needs nothing after the deployment.
   void leave_dropped_incomplete() {
     std::set<std::string> dropped;
-    for (const Piece& piece : pieces_) dropped.insert(piece.drops);
-    std::erase_if(pieces_,
+    for (const Piece& piece : draft_.pieces) dropped.insert(piece.drops);
+    std::erase_if(draft_.pieces,
                   [&](const Piece& piece) { return !piece.completes.empty() && dropped.contains(piece.completes); });
   }
 
   // Of a single generated statement.
   [[nodiscard]] Analysis analysis_of(const std::string& text, const Schema& schema) const {
-    std::vector<Analysis> one{analyze_statement(options_.dialect, text)};
-    qualify(options_.dialect, one, schema, migration_.schema);
+    std::vector<Analysis> one{analyze_statement(draft_.options.dialect, text)};
+    qualify(draft_.options.dialect, one, schema, draft_.migration.schema);
     return std::move(one.front());
   }
 
-  // A restriction must stay with the object that it protects and with related grants. Between two files, no role may be
-  // able to do more than before the first or after the last.
-  [[nodiscard]] Result<void> check_access() const {
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      for (const Action& closes : pieces_[i].analysis.actions) {
-        if (closes.kind != ActionKind::kRestrict) continue;
-        const ObjectName& its = closes.on.name.empty() ? closes.object : closes.on;
-        const bool of_many = its.name.empty() || its.kind == ObjectKind::kSchema || its.kind == ObjectKind::kRole ||
-                             its.kind == ObjectKind::kDatabase;
-        for (std::size_t j = 0; j < pieces_.size(); ++j) {
-          const auto opens = [&](const Action& action) {
-            const bool widens = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace ||
-                                (action.kind == ActionKind::kAddColumn && closes.object.name.empty()) ||
-                                action.kind == ActionKind::kGrant;
-            const ObjectName& opened = action.on.name.empty() ? action.object : action.on;
-            return widens && action.object.kind != ObjectKind::kPolicy && (of_many || related(opened, its));
-          };
-          if (pieces_[j].statement == pieces_[i].statement || file_of(i) == file_of(j)) continue;
-          if (std::ranges::none_of(pieces_[j].analysis.actions, opens)) continue;
-          return parted(pieces_[i].statement, pieces_[j].statement, kLeftOpen);
-        }
-      }
-    }
-    return check_later_access();
-  }
-
-  [[nodiscard]] Result<void> check_later_access() const {
-    std::map<std::string, std::pair<const File*, std::size_t>> opened;  // the file and statement that first open it
-    for (const File& file : files_) {
-      for (const std::size_t index : file.pieces) {
-        const Piece& piece = pieces_[index];
-        for (const Action& action : piece.analysis.actions) {
-          for (const std::string& access : access_closed_by(action)) {
-            const auto by = opened.find(access);
-            if (by != opened.end() && by->second.first != &file)
-              return parted(piece.statement, by->second.second, kLeftOpen);
-          }
-          for (std::string& access : access_opened_by(action))
-            opened.try_emplace(std::move(access), &file, piece.statement);
-        }
-      }
-    }
-    return {};
-  }
-
-  // A failed validation must leave the previous release's tables and columns in place.
-  [[nodiscard]] Result<void> check_drops() const {
-    const auto removes = [&](const Action& action) {
-      const bool of_table =
-          action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
-      if (of_table) return action.object.kind == ObjectKind::kTable;
-      return action.kind == ActionKind::kDropColumn || action.detail == ActionDetail::kColumn;
-    };
-    const auto validates = [](const Action& action) {
-      return action.kind == ActionKind::kValidateConstraint || action.constraint != ConstraintKind::kNone;
-    };
-    const Piece* removal = nullptr;
-    for (const File& file : files_) {
-      if (file.stage != Stage::kPostDeploy || options_.organize) continue;
-      const Piece* in_earlier_file = removal;
-      for (const std::size_t index : file.pieces) {
-        const Piece& piece = pieces_[index];
-        if (in_earlier_file != nullptr && (piece.outside || piece.scans) &&
-            std::ranges::any_of(piece.analysis.actions, validates)) {
-          return refuse(piece.statement, "SPLIT_ORDER",
-                        "\"" + excerpt(options_.dialect, up_.statements[piece.statement].text, 60) +
-                            "\" can fail on existing rows, but may depend on \"" +
-                            excerpt(options_.dialect, up_.statements[in_earlier_file->statement].text, 60) + "\" (" +
-                            place(in_earlier_file->statement) +
-                            "), after which the previous release cannot run again. Move it above that statement, "
-                            "with the names that exist there, or to a later migration");
-        }
-        const bool is_scratch = piece.neutral || !piece.drops.empty();
-        if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
-      }
-    }
-    return {};
-  }
-
-  // Checks what must stay within one transaction: savepoints, SET LOCAL, disabled triggers and recreated views.
-  [[nodiscard]] Result<void> check_transaction() const {
-    const Lookahead lookahead(effects_, migration_.up.no_transaction);
-    std::map<const Action*, std::size_t> off;  // restoring action -> the piece that it restores
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      const std::size_t statement = pieces_[i].statement;
-      for (const Action& action : effects_[statement].actions) {
-        const bool view =
-            action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
-        const bool routine = action.kind == ActionKind::kDrop &&
-                             classified_[statement]
-                                 .actions[static_cast<std::size_t>(&action - effects_[statement].actions.data())]
-                                 .given_back;
-        const Action* again =
-            action.kind == ActionKind::kOpaque || view || routine ? lookahead.restored_by(action) : nullptr;
-        if (again != nullptr) off.try_emplace(again, i);
-        if (const auto by = off.find(&action); by != off.end() && file_of(by->second) != file_of(i)) {
-          return parted(statement, pieces_[by->second].statement,
-                        view ? "the view would be missing in between"
-                        : action.object.kind == ObjectKind::kFunction
-                            ? "the function would be missing in between"
-                            : "the triggers would be disabled for all sessions in between");
-        }
-        for (std::size_t j = i + 1; is_temporary(action) && j < pieces_.size(); ++j) {
-          const bool uses = std::ranges::count(pieces_[j].analysis.names, action.object.name, &ObjectName::name) > 0;
-          if (uses && file_of(j) != file_of(i)) {
-            return parted(pieces_[j].statement, statement, "a temporary object does not outlive its migration");
-          }
-        }
-        const bool local = action.part == kSetLocal && (action.setting == "search_path" || action.setting == "role");
-        if (action.kind == ActionKind::kSavepoint && files_.size() > 1) {
-          return refuse(statement, "SPLIT_REFUSED",
-                        "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
-                        "rolled back to it");
-        }
-        if (pieces_[i].setting && action.detail == ActionDetail::kMovesSequence && files_.size() > 1) {
-          return refuse(statement, "SPLIT_REFUSED",
-                        "changes a setting, which each split file needs, and advances a sequence, which must happen "
-                        "only once. Recipe: use two separate statements");
-        }
-        if (local &&
-            std::ranges::any_of(files_, [&](const File& file) { return file.outside && file.pieces.back() > i; })) {
-          return refuse(statement, "SPLIT_REFUSED",
-                        "sets " + action.setting +
-                            " for its transaction, but a later statement must run outside a transaction. Recipe: use "
-                            "SET without LOCAL");
-        }
-      }
-    }
-    return {};
-  }
-
-  // `migrate` has already queried the fence when it runs a file's first statement, which is too late for this one.
-  [[nodiscard]] Result<void> check_isolation() const {
-    for (std::size_t i = up_.first; i < up_.last && !migration_.up.no_transaction; ++i) {
-      if (!match_sql(up_.statements[i].text, "SET TRANSACTION ISOLATION LEVEL {level}")) continue;
-      return refuse(i, "SPLIT_REFUSED",
-                    "sets the isolation level, which separate files cannot share. Keep "
-                    "the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage");
-    }
-    return {};
-  }
-
-  static constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
-
-  [[nodiscard]] std::unexpected<Error> parted(std::size_t statement, std::size_t from, const char* harm) const {
-    return refuse(statement, "SPLIT_REFUSED",
-                  "\"" + excerpt(options_.dialect, up_.statements[statement].text, 60) +
-                      "\" would end up in a different migration than \"" +
-                      excerpt(options_.dialect, up_.statements[from].text, 60) + "\" (" + place(from) + "), and " +
-                      harm + ". Recipe: keep both in one migration, and set its stage with -- syzygy:stage");
-  }
-
-  // Refuses a statement that drops and re-adds a column: between the stages both columns would need the name.
-  Result<void> check_columns() const {
-    for (std::size_t i = up_.first; i < up_.last; ++i) {
-      const std::vector<Action>& actions = effects_[i].actions;
-      for (const Action& dropped : actions) {
-        const auto again = [&](const Action& added) {
-          return added.kind == ActionKind::kAddColumn && added.object == dropped.object && added.part == dropped.part;
-        };
-        const auto is_here = [&](Stage stage) {
-          return std::ranges::any_of(pieces_, [&](const Piece& piece) {
-            return piece.statement == i && !piece.neutral && piece.stage == stage;
-          });
-        };
-        if (dropped.kind != ActionKind::kDropColumn || std::ranges::none_of(actions, again)) continue;
-        if (!is_here(Stage::kPreDeploy) || !is_here(Stage::kPostDeploy)) continue;
-        return refuse(
-            i, "SPLIT_REFUSED",
-            "drops column " + dropped.part + " of " + describe(dropped.object) +
-                " and adds it again, but old code needs the old column and new code the new one. Recipe: give the new "
-                "column another name, move the code to it, and drop the old one after the deployment");
-      }
-    }
-    return {};
-  }
-
-  // Whether the piece appears to copy the column (or, without a column, the table) somewhere else.
-  [[nodiscard]] bool copies(const Piece& piece, const Action& column) const {
-    const bool writes = std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-      if (action.kind == ActionKind::kSelect) return false;
-      if (column.part.empty() && related(action.object, column.object)) return false;
-      if (action.kind != ActionKind::kUpdate) return action.reads_rows && action.object.kind == ObjectKind::kTable;
-      return !related(action.object, column.object) ||
-             std::ranges::find(action.columns, column.part) == action.columns.end();
-    });
-    const auto is_its = [&](const ObjectName& name) { return related(name, column.object); };
-    if (!writes || std::ranges::none_of(piece.analysis.names, is_its)) return false;
-    if (column.part.empty()) return true;
-    Lexer lexer(options_.dialect, piece.sql);
-    std::array<Lexeme, 3> before{};  // the nearest first
-    const auto is_another = [&](const ObjectName& name) {
-      return !is_its(name) && name.name == name_of(options_.dialect, before[1]);
-    };
-    while (const auto token = lexer.next_visible()) {
-      const bool listed = before[0].text == "." ? std::ranges::none_of(piece.analysis.names, is_another)
-                                                : (before[0].is("SELECT") && !before[2].is("EXISTS")) ||
-                                                      before[0].is("DISTINCT") || before[0].text == ",";
-      if ((listed && token->text == "*") || (before[0].is("AS") && token->is("TABLE"))) return true;
-      before = {*token, before[0], before[1]};
-      const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
-      if (name && name_of(options_.dialect, *token) == column.part) return true;
-    }
-    return false;
-  }
-
-  // A column that is copied before the deployment and dropped after it loses what old code writes in between.
-  [[nodiscard]] Result<void> check_copies() const {
-    if (options_.unclear == Stage::kPreDeploy) return {};
-    for (const Piece& drops : pieces_) {
-      for (const Action& column : drops.analysis.actions) {
-        const bool table =
-            column.kind == ActionKind::kDrop && column.object.kind == ObjectKind::kTable && !drops.neutral;
-        if (drops.stage != Stage::kPostDeploy || (!table && column.kind != ActionKind::kDropColumn)) continue;
-        for (const Piece& piece : pieces_) {
-          if (piece.stage != Stage::kPreDeploy || !piece.text.empty() || !copies(piece, column)) continue;
-          return refuse(piece.statement, "SPLIT_REFUSED",
-                        "\"" + excerpt(options_.dialect, piece.sql, 60) + "\" would copy " +
-                            (table ? describe(column.object) : described(column)) + " before the deployment, and " +
-                            place(drops.statement) +
-                            " would drop it afterwards, losing what old code wrote in between. Recipe: keep the copy "
-                            "current with a trigger, or copy again before the drop; then, or if nothing writes there, "
-                            "pass --stage pre_deploy");
-        }
-      }
-    }
-    return {};
-  }
-
-  // Rows that are copied into a new table before the deployment lack what old code writes until it has ended.
-  [[nodiscard]] Result<void> check_snapshots() const {
-    if (options_.unclear == Stage::kPreDeploy || options_.organize) return {};
-    if (!rewritten_ && !has_post_stage()) return {};
-    for (const Piece& piece : pieces_) {
-      if (piece.stage != Stage::kPreDeploy || piece.neutral || !piece.text.empty()) continue;
-      for (const ObjectName& name : piece.analysis.names) {
-        Action source;
-        source.object = name;
-        if (name.kind != ObjectKind::kTable || !schema_.exists(name) || !copies(piece, source)) continue;
-        return refuse(piece.statement, "SPLIT_STAGE_NEEDED",
-                      "\"" + excerpt(options_.dialect, piece.sql, 60) + "\" would read " + describe(name) +
-                          " before the deployment and miss what old code writes there afterwards. Pass --stage "
-                          "pre_deploy to accept that, or move the statement to a post_deploy migration");
-      }
-    }
-    return {};
-  }
-
-  // A type change through a second column needs both types, under their names, until the deployment has finished.
-  [[nodiscard]] Result<void> check_types() const {
-    const Piece* swap = nullptr;
-    for (const Piece& piece : pieces_) {
-      if (piece.swaps) swap = &piece;
-      for (const Action& action : effects_[piece.statement].actions) {
-        const bool type = action.object.kind == ObjectKind::kType || action.object.kind == ObjectKind::kDomain;
-        if (swap != nullptr && type && takes_away(action) && piece.stage == Stage::kPreDeploy) {
-          return parted(piece.statement, swap->statement, "the column would still need that type");
-        }
-      }
-    }
-    return {};
-  }
-
-  // Checks the pieces that would move after a later statement.
-  Result<void> check_order() const {
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      const Piece& earlier = pieces_[i];
-      if (earlier.stage != Stage::kPostDeploy || earlier.repeats || (earlier.neutral && !made_room_for(pieces_, i)))
-        continue;
-      for (const Piece& later : pieces_) {
-        if (later.neutral || later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
-        const std::string why = why_not_after(earlier, later, schema_);
-        if (why.empty()) continue;
-        if (earlier.statement == later.statement) {
-          return refuse(earlier.statement, "SPLIT_ORDER",
-                        "\"" + excerpt(options_.dialect, up_.statements[earlier.statement].text, 60) +
-                            "\" has a pre_deploy subcommand that may depend on a post_deploy one: " + why +
-                            ". Move the pre_deploy subcommand to an earlier migration if it does not, or to a later "
-                            "release if it does");
-        }
-        return refuse(earlier.statement, "SPLIT_ORDER",
-                      "\"" + excerpt(options_.dialect, up_.statements[earlier.statement].text, 60) +
-                          "\" is post_deploy and would have to move after \"" +
-                          excerpt(options_.dialect, up_.statements[later.statement].text, 60) + "\" (" +
-                          place(later.statement) + "), which is pre_deploy, and that may be unsafe: " + why +
-                          ". If the later statement does not depend on this one, move it to a separate, earlier "
-                          "migration; otherwise leave the file unsplit and set its stage with -- syzygy:stage");
-      }
-    }
-    return {};
-  }
-
   void group_into_files() {
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      const Piece& piece = pieces_[i];
+    for (std::size_t i = 0; i < draft_.pieces.size(); ++i) {
+      const Piece& piece = draft_.pieces[i];
       if (piece.setting) continue;
-      const auto same = [&](const File& file) {
+      const auto same = [&](const DraftFile& file) {
         return !piece.outside && !file.outside && file.stage == piece.stage && file.round == piece.round;
       };
-      auto found = std::ranges::find_if(files_, same);
-      if (found == files_.end()) {
-        files_.push_back({piece.stage, piece.round, piece.outside, {}, {}});
-        found = files_.end() - 1;
+      auto found = std::ranges::find_if(draft_.files, same);
+      if (found == draft_.files.end()) {
+        draft_.files.push_back({piece.stage, piece.round, piece.outside, {}, {}});
+        found = draft_.files.end() - 1;
       }
       found->pieces.push_back(i);
     }
-    std::ranges::sort(files_, [](const File& a, const File& b) {
+    std::ranges::sort(draft_.files, [](const DraftFile& a, const DraftFile& b) {
       if (a.stage != b.stage) return a.stage == Stage::kPreDeploy;
       if (a.round != b.round) return a.round < b.round;
       return a.outside != b.outside ? !a.outside : a.pieces.front() < b.pieces.front();
     });
-    for (File& file : files_) {
+    for (DraftFile& file : draft_.files) {
       file.part.stage = file.stage;
       file.part.no_transaction = file.outside;
       file.part.purposes = purposes_of(file);
@@ -714,11 +346,11 @@ class Splitter {
   }
 
   // Neutral statements, such as COMMENT, count only in a file that has no others.
-  [[nodiscard]] std::vector<Purpose> purposes_of(const File& file) const {
-    const bool only_neutral = std::ranges::all_of(file.pieces, [&](std::size_t i) { return pieces_[i].neutral; });
+  [[nodiscard]] std::vector<Purpose> purposes_of(const DraftFile& file) const {
+    const bool only_neutral = std::ranges::all_of(file.pieces, [&](std::size_t i) { return draft_.pieces[i].neutral; });
     std::vector<Purpose> purposes;
     for (const std::size_t index : file.pieces) {
-      const Piece& piece = pieces_[index];
+      const Piece& piece = draft_.pieces[index];
       if (piece.neutral && !only_neutral) continue;
       if (piece.purpose) {
         purposes.push_back(*piece.purpose);
@@ -731,232 +363,10 @@ class Splitter {
     return purposes;
   }
 
-  // Whether old code cannot violate this unique index because the migration also adds its column or drops a stricter
-  // index. Lint cannot see that once the index is in its own file.
-  [[nodiscard]] bool is_kept_unique(const Piece& piece) const {
-    const Action& index = piece.analysis.actions.front();
-    if (!piece.outside || piece.stage != Stage::kPreDeploy || index.constraint != ConstraintKind::kUnique) return false;
-    const std::vector<Action>& written = effects_[piece.statement].actions;
-    for (std::size_t i = 0; i < written.size(); ++i) {
-      const bool breaks = classified_[piece.statement].actions[i].classification.verdict == Verdict::kPostDeploy;
-      if (breaks && written[i].constraint == ConstraintKind::kUnique)
-        return false;  // lint should still report a --stage override
-    }
-    const auto adds_column = [&](const Piece& other) {
-      return std::ranges::any_of(other.analysis.actions, [&](const Action& one) {
-        return one.kind == ActionKind::kAddColumn && related(one.object, index.on) && index.columns == one.columns;
-      });
-    };
-    if (std::ranges::any_of(pieces_, adds_column)) return true;
-    Schema before = directory_;
-    return classify({piece.analysis}, true, options_.stages.new_constraint, before).front().whole.verdict ==
-           Verdict::kPostDeploy;
-  }
-
-  // Lint accepts a CHECK or a foreign key on new columns only if the same file adds them. Returns the rule that would
-  // report `constraint` because an earlier file adds them now; empty if there is none.
-  [[nodiscard]] std::string_view rule_misled_by_split(const Action& constraint, const File& file) const {
-    const bool check = constraint.constraint == ConstraintKind::kCheck;
-    if (file.stage != Stage::kPreDeploy || constraint.kind != ActionKind::kAddConstraint) return {};
-    if (constraint.columns.empty() || (!check && constraint.constraint != ConstraintKind::kForeignKey)) return {};
-    bool added_elsewhere = false;
-    for (const std::string& column : std::span(constraint.columns).first(check ? constraint.columns.size() : 1)) {
-      const auto adds_column = [&](const Action& one) {
-        return one.kind == ActionKind::kAddColumn && same_object(one.object, constraint.object) && one.part == column &&
-               (!check || constraint.null_passes || one.fills_itself);
-      };
-      const auto adds = [&](const Piece& piece) { return std::ranges::any_of(piece.analysis.actions, adds_column); };
-      if (std::ranges::none_of(pieces_, adds)) return {};
-      added_elsewhere |= std::ranges::none_of(file.pieces, [&](std::size_t index) { return adds(pieces_[index]); });
-    }
-    if (!added_elsewhere) return {};
-    return check ? "new-check" : "new-foreign-key";
-  }
-
-  void write_up() {
-    std::set<std::size_t> led;  // statements whose comments were written
-    // Comments stay with the original statement if it is kept, and otherwise go with its first piece.
-    std::set<std::size_t> kept;
-    for (const Piece& piece : pieces_) {
-      if (piece.text.empty()) kept.insert(piece.statement);
-    }
-    for (File& file : files_) {
-      std::string& text = file.part.up;
-      if (&file == &files_.front()) text = up_.chunks.header;
-      std::vector<std::size_t> in_order = file.pieces;
-      add_settings(file, in_order);
-      std::ranges::sort(in_order);
-      for (const std::size_t index : in_order) {
-        const Piece& piece = pieces_[index];
-        const Chunk& chunk = up_.chunks.statements[piece.statement];
-        const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
-        if (is_kept_unique(piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
-        for (const Action& action : piece.analysis.actions) {
-          const std::string_view rule = rule_misled_by_split(action, file);
-          if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
-        }
-        if (piece.text.empty()) {
-          text += ended(chunk.text());
-          continue;
-        }
-        if (leads) {
-          text += ended(chunk.before);
-          for (const Comment& comment : up_.statements[piece.statement].comments) {
-            const bool inside = comment.place > up_.statements[piece.statement].place;
-            if (inside && !piece.text.contains(comment.text)) text += comment.text + "\n";
-          }
-        }
-        const std::string after = leads ? std::string(trimmed(without_break(chunk.after))) : "";
-        text += piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
-      }
-      if (text.starts_with('\n') && &file != &files_.front()) text.erase(0, text.find_first_not_of('\n'));
-    }
-    if (!files_.empty()) files_.back().part.up += up_.chunks.rest;
-  }
-
-  // Adds the settings that precede the file's statements, and the later ones that reset them.
-  void add_settings(const File& file, std::vector<std::size_t>& to) const {
-    std::set<std::pair<ActionDetail, std::string>> set;
-    for (std::size_t i = 0; i < pieces_.size(); ++i) {
-      if (!pieces_[i].setting) continue;
-      const Action& action = pieces_[i].analysis.actions.back();
-      if (file.outside && action.part == kSetLocal) continue;  // SET LOCAL has no effect outside a transaction
-      if (i < file.pieces.back()) set.emplace(action.detail, action.setting);
-      if (set.contains({action.detail, action.setting}) || (action.detail == ActionDetail::kResetAll && !set.empty()))
-        to.push_back(i);
-    }
-  }
-
-  static std::string without_break(std::string text) {
-    while (text.ends_with('\n')) text.pop_back();
-    return text;
-  }
-  static std::string ended(std::string text) {
-    if (!text.empty() && !text.ends_with('\n')) text += "\n";
-    return text;
-  }
-
-  // --- down migrations ---
-
-  Result<void> write_down() {
-    auto down = read_half(options_.dialect, *migration_.down);
-    if (!down) return std::unexpected(down.error());
-    std::vector<std::string> texts(files_.size());
-    for (std::size_t i = down->first; i < down->last; ++i) {
-      const auto file = file_undone_by(down->analyses[i]);
-      if (!file) {
-        return failure(ErrorCode::kFailedPrecondition, "SPLIT_DOWN",
-                       at(migration_.down->path, down->statements[i].place) +
-                           ": cannot determine which split file this down statement reverts, because no up statement "
-                           "uses the same object; split the migration manually, or remove the down migration and add "
-                           "it to the split files afterwards",
-                       {{"file", migration_.down->path}, {"line", std::to_string(down->statements[i].place.line)}});
-      }
-      texts[*file] += ended(down->chunks.statements[i].text());
-      if (down->analyses[i].in_transaction == InTransaction::kRefused) files_[*file].part.down_no_transaction = true;
-    }
-    for (std::size_t f = 0; f < files_.size(); ++f) {
-      std::string before;
-      std::string after;
-      for (std::size_t k = files_[f].pieces.size(); k-- > 0;) {
-        const Piece& piece = pieces_[files_[f].pieces[k]];
-        if (piece.down.empty()) continue;
-        (piece.down_last ? after : before) += piece.down + ";\n";
-        if (piece.down_outside) files_[f].part.down_no_transaction = true;
-      }
-      files_[f].part.down = before + texts[f] + after;
-    }
-    return {};
-  }
-
-  [[nodiscard]] std::optional<std::size_t> file_undone_by(const Analysis& down) const {
-    if (files_.size() == 1) return 0;
-    // Prefer the inverse action on the same part, then any action on that part, then any on the same object.
-    for (const Match match : {Match::kInverse, Match::kPart, Match::kThing}) {
-      for (std::size_t i = pieces_.size(); i-- > 0;) {
-        const Piece& piece = pieces_[i];
-        if (!piece.principal || piece.setting) continue;
-        for (const Action& up : piece.analysis.actions) {
-          for (const Action& undo : down.actions) {
-            if (undoes(undo, up, match)) return file_of(i);
-          }
-        }
-      }
-    }
-    const bool nothing =
-        std::ranges::all_of(down.actions, [](const Action& action) { return action.kind == ActionKind::kSession; });
-    return nothing ? std::optional<std::size_t>(0) : std::nullopt;
-  }
-
-  enum class Match : std::uint8_t { kInverse, kPart, kThing };
-
-  static bool inverse_kinds(ActionKind undo, ActionKind up) {
-    using enum ActionKind;
-    static constexpr std::array<std::pair<ActionKind, ActionKind>, 6> kPairs = {
-        std::pair{kDrop, kCreate},
-        std::pair{kDropColumn, kAddColumn},
-        std::pair{kDropConstraint, kAddConstraint},
-        std::pair{kDropNotNull, kSetNotNull},
-        std::pair{kDropDefault, kSetDefault},
-        std::pair{kDetachPartition, kAttachPartition}};
-    return (undo == up && (undo == kRename || undo == kAlterColumnType)) ||
-           std::ranges::any_of(kPairs, [&](const auto& pair) {
-             return (pair.first == undo && pair.second == up) || (pair.first == up && pair.second == undo);
-           });
-  }
-
-  static bool undoes(const Action& undo, const Action& up, Match match) {
-    const bool same = related(undo.object, up.object) ||
-                      (up.kind == ActionKind::kRename && up.part.empty() && undo.object.name == up.new_name);
-    const bool belongs = related(undo.on, up.object) || related(undo.object, up.on);
-    if (match == Match::kThing) return same || belongs;
-    const bool part = same && (undo.part == up.part || (!up.new_name.empty() && undo.part == up.new_name));
-    return part && (match == Match::kPart || inverse_kinds(undo.kind, up.kind));
-  }
-
-  [[nodiscard]] std::optional<std::size_t> file_of(std::size_t piece) const {
-    for (std::size_t f = 0; f < files_.size(); ++f) {
-      if (std::ranges::find(files_[f].pieces, piece) != files_[f].pieces.end()) return f;
-    }
-    return std::nullopt;
-  }
-
-  // Reparses the output, so that a file that cannot be applied is never written.
-  [[nodiscard]] Result<void> check_parts() const {
-    for (const SplitPart& part : result_.parts) {
-      Script script;
-      script.path = migration_.up.path;
-      for (const bool down : {false, true}) {
-        script.text = down ? part.down : part.up;
-        script.no_transaction = down ? part.down_no_transaction : part.no_transaction;
-        const auto statements = split_statements(options_.dialect, script.text, script.path);
-        if (!statements) return std::unexpected(statements.error());
-        std::vector<Analysis> analyses;
-        for (const Statement& statement : *statements) {
-          analyses.push_back(analyze_statement(options_.dialect, statement.text));
-        }
-        const auto mode = transaction_mode(options_.dialect, script, *statements, analyses);
-        if (!mode && down && mode.error().reason == "NOT_IN_TRANSACTION") continue;  // as its author wrote it
-        if (!mode) return std::unexpected(mode.error());
-      }
-    }
-    return {};
-  }
-
-  const Migration& migration_;
-  const Schema& directory_;
-  const Schema& schema_;  // before the migration
-  SplitOptions options_;
+  SplitDraft draft_;
   std::optional<Stage> answer_;
-  Half up_;
-  std::vector<Analysis> effects_;  // determine the stages; for PostgreSQL, the analyses themselves
-  std::vector<ClassifiedStatement> classified_;
   std::optional<Stage> decided_;  // by `migrate`, if the statements were read in context
-  std::vector<Piece> pieces_;
-  std::vector<File> files_;
   std::vector<std::string> notes_;
-  SplitResult result_;
-  bool rewritten_ = false;
 };
 
 }  // namespace

@@ -32,6 +32,7 @@ extern const Rule kRevoke;
 extern const Rule kRowSecurity;
 extern const Rule kSetNotNull;
 extern const Rule kViewLosesGrants;
+extern const Rule kBroadCleanup;
 extern const Rule kDropNotNullColumn;
 extern const Rule kLateAddition;
 extern const Rule kLateCheckDrop;

@@ -8,6 +8,7 @@
 
 #include "base/escaping.h"
 #include "base/shell.h"
+#include "migration/rules/broad_cleanup.h"
 #include "migration/rules/linter.h"
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
@@ -76,6 +77,7 @@ constexpr auto kHazards = std::to_array<Hazard>({
     {.rule = &kLateCheckDrop,
      .question = "Does new code work while it is still enforced?",
      .instead = "first replace it with a CHECK that accepts the values of both releases"},
+    {.rule = &kBroadCleanup, .question = "May it change what new code writes?", .instead = kNarrowCleanup},
     {.rule = &kStaleFill, .question = "May those writes be missed?", .split_flags = ""},
     {.rule = &kStaleCopy,
      .question = "May those writes be missed?",
@@ -107,9 +109,9 @@ Waiver waiver_of(const Migration& migration, const StageDecision& decision, cons
     case StageSource::kBeforeStages:
       return Waiver::kAuthorsStage;
     case StageSource::kSetting:
+    case StageSource::kContext:
       return options.stages.data ? Waiver::kDataQuestions : Waiver::kNone;
     case StageSource::kStatements:
-    case StageSource::kContext:
     case StageSource::kInverse:
     case StageSource::kNoStatements:
     case StageSource::kUnknown:
@@ -119,7 +121,7 @@ Waiver waiver_of(const Migration& migration, const StageDecision& decision, cons
 }
 
 bool answers_question(Waiver waiver, const Rule* rule) {
-  if (waiver == Waiver::kDataQuestions) return rule == &kStaleFill || rule == &kStaleCopy;
+  if (waiver == Waiver::kDataQuestions) return rule == &kStaleFill || rule == &kStaleCopy || rule == &kBroadCleanup;
   return waiver != Waiver::kNone;
 }
 

@@ -6,5 +6,5 @@ syzygy_library(syzygy_migration_sql builtins.cpp clauses.cpp detail.cpp dialect.
   generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
   postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
   postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp
-  split_output.cpp)
+  split_output.cpp own_conditions.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)

@@ -1,0 +1,71 @@
+#include "migration/rewrite/draft.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/stage/transaction.h"
+
+namespace syzygy {
+
+Result<Half> read_half(Dialect dialect, const Script& script) {
+  Half half;
+  auto statements = statements_of(dialect, script);
+  if (!statements) return std::unexpected(statements.error());
+  half.statements = std::move(*statements);
+  for (const Statement& statement : half.statements)
+    half.analyses.push_back(analyze_statement(dialect, statement.text));
+  auto mode = transaction_mode(dialect, script, half.statements, half.analyses);
+  // A statement that cannot run in a transaction gets its own file. Other errors are returned.
+  if (!mode && mode.error().reason != "NOT_IN_TRANSACTION") return std::unexpected(mode.error());
+  half.chunks = cut_chunks(dialect, script.text, half.statements);
+  half.last = half.statements.size();
+  if (mode && !script.no_transaction && (!mode->atomic || mode->begin != 0)) {
+    return failure(ErrorCode::kFailedPrecondition, "TRANSACTION_CONTROL",
+                   script.path +
+                       ": the file mixes its own BEGIN and COMMIT with other statements; remove them, since each split "
+                       "file already runs in a transaction",
+                   {{"file", script.path}});
+  }
+  if (mode && mode->unwrap) {
+    ++half.first;
+    --half.last;
+    // Move their comments to the neighbouring statements.
+    const std::string lead = half.chunks.statements.front().before;
+    half.chunks.statements[half.first].before.insert(0, lead);
+    half.chunks.rest.insert(0, half.chunks.statements.back().before);
+  }
+  return half;
+}
+
+bool SplitDraft::has_post_stage() const {
+  return std::ranges::any_of(classified, [&](const ClassifiedStatement& statement) {
+    return std::ranges::any_of(statement.actions, [&](const ClassifiedAction& one) {
+      const Verdict verdict = one.classification.verdict;
+      return verdict == Verdict::kPostDeploy ||
+             (verdict == Verdict::kAmbiguous && options.unclear == Stage::kPostDeploy);
+    });
+  });
+}
+
+std::optional<std::size_t> SplitDraft::file_of(std::size_t piece) const {
+  for (std::size_t f = 0; f < files.size(); ++f) {
+    if (std::ranges::find(files[f].pieces, piece) != files[f].pieces.end()) return f;
+  }
+  return std::nullopt;
+}
+
+std::string SplitDraft::place(std::size_t statement) const {
+  return at(migration.up.path, up.statements[statement].place);
+}
+
+std::string SplitDraft::excerpt_of(std::size_t statement) const {
+  constexpr std::size_t kExcerptBytes = 60;
+  return excerpt(options.dialect, up.statements[statement].text, kExcerptBytes);
+}
+
+std::unexpected<Error> SplitDraft::refuse(std::size_t statement, std::string reason, const std::string& why) const {
+  return failure(ErrorCode::kFailedPrecondition, std::move(reason), place(statement) + ": " + why,
+                 {{"file", migration.up.path}, {"line", std::to_string(up.statements[statement].place.line)}});
+}
+
+}  // namespace syzygy

@@ -1,0 +1,60 @@
+// draft.h - a migration while it is being split: its statements, their pieces, and the files that these form.
+//
+// split.cpp fills it, draft_checks.h judges it, and draft_text.h writes it. Pure.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/chunks.h"
+#include "migration/rewrite/pieces.h"
+#include "migration/rewrite/split.h"
+
+namespace syzygy {
+
+// The up or the down migration.
+struct Half {
+  std::vector<Statement> statements;
+  std::vector<Analysis> analyses;
+  Chunks chunks;
+  std::size_t first = 0;  // excluding an enclosing BEGIN and COMMIT
+  std::size_t last = 0;
+};
+
+Result<Half> read_half(Dialect dialect, const Script& script);
+
+struct DraftFile {
+  Stage stage = Stage::kPreDeploy;
+  std::size_t round = 0;
+  bool outside = false;
+  std::vector<std::size_t> pieces;  // indexes into SplitDraft::pieces
+  SplitPart part;
+};
+
+struct SplitDraft {
+  const Migration& migration;
+  const Schema& directory;  // as the earlier migrations leave it
+  const Schema& schema;     // the same, or the database's if that is known
+  SplitOptions options;
+  Half up = {};
+  std::vector<Analysis> effects = {};  // determine the stages; for PostgreSQL, the analyses themselves
+  std::vector<ClassifiedStatement> classified = {};
+  std::vector<Piece> pieces = {};
+  std::vector<DraftFile> files = {};
+  bool rewritten = false;
+
+  [[nodiscard]] bool has_post_stage() const;
+  [[nodiscard]] std::optional<std::size_t> file_of(std::size_t piece) const;
+
+  // For messages about a statement of `up`.
+  [[nodiscard]] std::string place(std::size_t statement) const;
+  [[nodiscard]] std::string excerpt_of(std::size_t statement) const;
+  [[nodiscard]] std::unexpected<Error> refuse(std::size_t statement, std::string reason, const std::string& why) const;
+};
+
+// Unlike same_object(), false for two actions that have no object.
+inline bool related(const ObjectName& a, const ObjectName& b) { return !a.name.empty() && same_object(a, b); }
+
+}  // namespace syzygy

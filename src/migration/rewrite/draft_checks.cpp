@@ -1,0 +1,346 @@
+#include "migration/rewrite/draft_checks.h"
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+#include <map>
+#include <utility>
+
+#include "migration/plan/privilege_changes.h"
+#include "migration/rewrite/schedule.h"
+#include "migration/rules/broad_cleanup.h"
+#include "migration/sql/generated/pattern.h"
+#include "migration/sql/lexer.h"
+#include "migration/sql/readers.h"
+#include "migration/stage/lookahead.h"
+
+namespace syzygy {
+namespace {
+
+constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
+
+std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from, const char* harm) {
+  return draft.refuse(statement, "SPLIT_REFUSED",
+                      "\"" + draft.excerpt_of(statement) + "\" would end up in a different migration than \"" +
+                          draft.excerpt_of(from) + "\" (" + draft.place(from) + "), and " + harm +
+                          ". Recipe: keep both in one migration, and set its stage with -- syzygy:stage");
+}
+
+// Whether the piece appears to copy the column (or, without a column, the table) somewhere else.
+bool copies(const SplitDraft& draft, const Piece& piece, const Action& column) {
+  const bool writes = std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    if (action.kind == ActionKind::kSelect) return false;
+    if (column.part.empty() && related(action.object, column.object)) return false;
+    if (action.kind != ActionKind::kUpdate) return action.reads_rows && action.object.kind == ObjectKind::kTable;
+    return !related(action.object, column.object) ||
+           std::ranges::find(action.columns, column.part) == action.columns.end();
+  });
+  const auto is_its = [&](const ObjectName& name) { return related(name, column.object); };
+  if (!writes || std::ranges::none_of(piece.analysis.names, is_its)) return false;
+  if (column.part.empty()) return true;
+  Lexer lexer(draft.options.dialect, piece.sql);
+  std::array<Lexeme, 3> before{};  // the nearest first
+  const auto is_another = [&](const ObjectName& name) {
+    return !is_its(name) && name.name == name_of(draft.options.dialect, before[1]);
+  };
+  while (const auto token = lexer.next_visible()) {
+    const bool listed = before[0].text == "." ? std::ranges::none_of(piece.analysis.names, is_another)
+                                              : (before[0].is("SELECT") && !before[2].is("EXISTS")) ||
+                                                    before[0].is("DISTINCT") || before[0].text == ",";
+    if ((listed && token->text == "*") || (before[0].is("AS") && token->is("TABLE"))) return true;
+    before = {*token, before[0], before[1]};
+    const bool name = token->kind == LexemeKind::kWord || token->kind == LexemeKind::kQuotedName;
+    if (name && name_of(draft.options.dialect, *token) == column.part) return true;
+  }
+  return false;
+}
+
+Result<void> check_later_access(const SplitDraft& draft) {
+  std::map<std::string, std::pair<const DraftFile*, std::size_t>> opened;  // the file and statement that first open it
+  for (const DraftFile& file : draft.files) {
+    for (const std::size_t index : file.pieces) {
+      const Piece& piece = draft.pieces[index];
+      for (const Action& action : piece.analysis.actions) {
+        for (const std::string& access : access_closed_by(action)) {
+          const auto by = opened.find(access);
+          if (by != opened.end() && by->second.first != &file)
+            return parted(draft, piece.statement, by->second.second, kLeftOpen);
+        }
+        for (std::string& access : access_opened_by(action))
+          opened.try_emplace(std::move(access), &file, piece.statement);
+      }
+    }
+  }
+  return {};
+}
+
+// A restriction must stay with the object that it protects and with related grants. Between two files, no role may be
+// able to do more than before the first or after the last.
+Result<void> check_access(const SplitDraft& draft) {
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    for (const Action& closes : draft.pieces[i].analysis.actions) {
+      if (closes.kind != ActionKind::kRestrict) continue;
+      const ObjectName& its = closes.on.name.empty() ? closes.object : closes.on;
+      const bool of_many = its.name.empty() || its.kind == ObjectKind::kSchema || its.kind == ObjectKind::kRole ||
+                           its.kind == ObjectKind::kDatabase;
+      for (std::size_t j = 0; j < draft.pieces.size(); ++j) {
+        const auto opens = [&](const Action& action) {
+          const bool widens = action.kind == ActionKind::kCreate || action.kind == ActionKind::kReplace ||
+                              (action.kind == ActionKind::kAddColumn && closes.object.name.empty()) ||
+                              action.kind == ActionKind::kGrant;
+          const ObjectName& opened = action.on.name.empty() ? action.object : action.on;
+          return widens && action.object.kind != ObjectKind::kPolicy && (of_many || related(opened, its));
+        };
+        if (draft.pieces[j].statement == draft.pieces[i].statement || draft.file_of(i) == draft.file_of(j)) continue;
+        if (std::ranges::none_of(draft.pieces[j].analysis.actions, opens)) continue;
+        return parted(draft, draft.pieces[i].statement, draft.pieces[j].statement, kLeftOpen);
+      }
+    }
+  }
+  return check_later_access(draft);
+}
+
+// A failed validation must leave the previous release's tables and columns in place.
+Result<void> check_drops(const SplitDraft& draft) {
+  const auto removes = [&](const Action& action) {
+    const bool of_table =
+        action.kind == ActionKind::kDrop || (action.kind == ActionKind::kRename && action.part.empty());
+    if (of_table) return action.object.kind == ObjectKind::kTable;
+    return action.kind == ActionKind::kDropColumn || action.detail == ActionDetail::kColumn;
+  };
+  const auto validates = [](const Action& action) {
+    return action.kind == ActionKind::kValidateConstraint || action.constraint != ConstraintKind::kNone;
+  };
+  const Piece* removal = nullptr;
+  for (const DraftFile& file : draft.files) {
+    if (file.stage != Stage::kPostDeploy || draft.options.organize) continue;
+    const Piece* in_earlier_file = removal;
+    for (const std::size_t index : file.pieces) {
+      const Piece& piece = draft.pieces[index];
+      if (in_earlier_file != nullptr && (piece.outside || piece.scans) &&
+          std::ranges::any_of(piece.analysis.actions, validates)) {
+        return draft.refuse(
+            piece.statement, "SPLIT_ORDER",
+            "\"" + draft.excerpt_of(piece.statement) + "\" can fail on existing rows, but may depend on \"" +
+                draft.excerpt_of(in_earlier_file->statement) + "\" (" + draft.place(in_earlier_file->statement) +
+                "), after which the previous release cannot run again. Move it above that statement, "
+                "with the names that exist there, or to a later migration");
+      }
+      const bool is_scratch = piece.neutral || !piece.drops.empty();
+      if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
+    }
+  }
+  return {};
+}
+
+// Checks what must stay within one transaction: savepoints, SET LOCAL, disabled triggers and recreated views.
+Result<void> check_transaction(const SplitDraft& draft) {
+  const Lookahead lookahead(draft.effects, draft.migration.up.no_transaction);
+  std::map<const Action*, std::size_t> off;  // restoring action -> the piece that it restores
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    const std::size_t statement = draft.pieces[i].statement;
+    for (const Action& action : draft.effects[statement].actions) {
+      const bool view = action.object.kind == ObjectKind::kView || action.object.kind == ObjectKind::kMaterializedView;
+      const bool routine = action.kind == ActionKind::kDrop &&
+                           draft.classified[statement]
+                               .actions[static_cast<std::size_t>(&action - draft.effects[statement].actions.data())]
+                               .given_back;
+      const Action* again =
+          action.kind == ActionKind::kOpaque || view || routine ? lookahead.restored_by(action) : nullptr;
+      if (again != nullptr) off.try_emplace(again, i);
+      if (const auto by = off.find(&action); by != off.end() && draft.file_of(by->second) != draft.file_of(i)) {
+        return parted(draft, statement, draft.pieces[by->second].statement,
+                      view ? "the view would be missing in between"
+                      : action.object.kind == ObjectKind::kFunction
+                          ? "the function would be missing in between"
+                          : "the triggers would be disabled for all sessions in between");
+      }
+      for (std::size_t j = i + 1; is_temporary(action) && j < draft.pieces.size(); ++j) {
+        const bool uses = std::ranges::count(draft.pieces[j].analysis.names, action.object.name, &ObjectName::name) > 0;
+        if (uses && draft.file_of(j) != draft.file_of(i)) {
+          return parted(draft, draft.pieces[j].statement, statement,
+                        "a temporary object does not outlive its migration");
+        }
+      }
+      const bool local = action.part == kSetLocal && (action.setting == "search_path" || action.setting == "role");
+      if (action.kind == ActionKind::kSavepoint && draft.files.size() > 1) {
+        return draft.refuse(
+            statement, "SPLIT_REFUSED",
+            "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
+            "rolled back to it");
+      }
+      if (draft.pieces[i].setting && action.detail == ActionDetail::kMovesSequence && draft.files.size() > 1) {
+        return draft.refuse(
+            statement, "SPLIT_REFUSED",
+            "changes a setting, which each split file needs, and advances a sequence, which must happen "
+            "only once. Recipe: use two separate statements");
+      }
+      if (local && std::ranges::any_of(draft.files,
+                                       [&](const DraftFile& file) { return file.outside && file.pieces.back() > i; })) {
+        return draft.refuse(
+            statement, "SPLIT_REFUSED",
+            "sets " + action.setting +
+                " for its transaction, but a later statement must run outside a transaction. Recipe: use "
+                "SET without LOCAL");
+      }
+    }
+  }
+  return {};
+}
+
+// A column that is copied before the deployment and dropped after it loses what old code writes in between.
+Result<void> check_copies(const SplitDraft& draft) {
+  if (draft.options.unclear == Stage::kPreDeploy) return {};
+  for (const Piece& drops : draft.pieces) {
+    for (const Action& column : drops.analysis.actions) {
+      const bool table = column.kind == ActionKind::kDrop && column.object.kind == ObjectKind::kTable && !drops.neutral;
+      if (drops.stage != Stage::kPostDeploy || (!table && column.kind != ActionKind::kDropColumn)) continue;
+      for (const Piece& piece : draft.pieces) {
+        if (piece.stage != Stage::kPreDeploy || !piece.text.empty() || !copies(draft, piece, column)) continue;
+        return draft.refuse(
+            piece.statement, "SPLIT_REFUSED",
+            "\"" + excerpt(draft.options.dialect, piece.sql, 60) + "\" would copy " +
+                (table ? describe(column.object) : described(column)) + " before the deployment, and " +
+                draft.place(drops.statement) +
+                " would drop it afterwards, losing what old code wrote in between. Recipe: keep the copy "
+                "current with a trigger, or copy again before the drop; then, or if nothing writes there, "
+                "pass --stage pre_deploy");
+      }
+    }
+  }
+  return {};
+}
+
+// Rows that are copied into a new table before the deployment lack what old code writes until it has ended.
+Result<void> check_snapshots(const SplitDraft& draft) {
+  if (draft.options.unclear == Stage::kPreDeploy || draft.options.organize) return {};
+  if (!draft.rewritten && !draft.has_post_stage()) return {};
+  for (const Piece& piece : draft.pieces) {
+    if (piece.stage != Stage::kPreDeploy || piece.neutral || !piece.text.empty()) continue;
+    for (const ObjectName& name : piece.analysis.names) {
+      Action source;
+      source.object = name;
+      if (name.kind != ObjectKind::kTable || !draft.schema.exists(name) || !copies(draft, piece, source)) continue;
+      return draft.refuse(piece.statement, "SPLIT_STAGE_NEEDED",
+                          "\"" + excerpt(draft.options.dialect, piece.sql, 60) + "\" would read " + describe(name) +
+                              " before the deployment and miss what old code writes there afterwards. Pass --stage "
+                              "pre_deploy to accept that, or move the statement to a post_deploy migration");
+    }
+  }
+  return {};
+}
+
+// A type change through a second column needs both types, under their names, until the deployment has finished.
+Result<void> check_types(const SplitDraft& draft) {
+  const Piece* swap = nullptr;
+  for (const Piece& piece : draft.pieces) {
+    if (piece.swaps) swap = &piece;
+    for (const Action& action : draft.effects[piece.statement].actions) {
+      const bool type = action.object.kind == ObjectKind::kType || action.object.kind == ObjectKind::kDomain;
+      if (swap != nullptr && type && takes_away(action) && piece.stage == Stage::kPreDeploy) {
+        return parted(draft, piece.statement, swap->statement, "the column would still need that type");
+      }
+    }
+  }
+  return {};
+}
+
+// Checks the pieces that would move after a later statement.
+Result<void> check_order(const SplitDraft& draft) {
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    const Piece& earlier = draft.pieces[i];
+    if (earlier.stage != Stage::kPostDeploy || earlier.repeats || (earlier.neutral && !made_room_for(draft.pieces, i)))
+      continue;
+    for (const Piece& later : draft.pieces) {
+      if (later.neutral || later.command <= earlier.command || later.stage != Stage::kPreDeploy) continue;
+      const std::string why = why_not_after(earlier, later, draft.schema);
+      if (why.empty()) continue;
+      if (earlier.statement == later.statement) {
+        return draft.refuse(
+            earlier.statement, "SPLIT_ORDER",
+            "\"" + draft.excerpt_of(earlier.statement) +
+                "\" has a pre_deploy subcommand that may depend on a post_deploy one: " + why +
+                ". Move the pre_deploy subcommand to an earlier migration if it does not, or to a later "
+                "release if it does");
+      }
+      return draft.refuse(earlier.statement, "SPLIT_ORDER",
+                          "\"" + draft.excerpt_of(earlier.statement) +
+                              "\" is post_deploy and would have to move after \"" + draft.excerpt_of(later.statement) +
+                              "\" (" + draft.place(later.statement) +
+                              "), which is pre_deploy, and that may be unsafe: " + why +
+                              ". If the later statement does not depend on this one, move it to a separate, earlier "
+                              "migration; otherwise leave the file unsplit and set its stage with -- syzygy:stage");
+    }
+  }
+  return {};
+}
+
+// A cleanup runs after the deployment, so it must not select rows that new code may have written.
+Result<void> check_cleanups(const SplitDraft& draft) {
+  if (draft.options.unclear || draft.options.stages.data || draft.options.organize) return {};
+  for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
+    if (draft.classified[i].whole.verdict != Verdict::kPostDeploy) continue;
+    for (const Action& change : draft.effects[i].actions) {
+      const std::string problem = why_cleanup_is_broad(change, draft.up.statements[i].text, draft.effects, i);
+      if (problem.empty()) continue;
+      return draft.refuse(i, "SPLIT_STAGE_NEEDED",
+                          "\"" + draft.excerpt_of(i) + "\" " + problem + ". Either " + std::string(kNarrowCleanup) +
+                              ", or pass --stage post_deploy to accept that");
+    }
+  }
+  return {};
+}
+
+Result<void> first_refusal(const SplitDraft& draft, std::initializer_list<Result<void> (*)(const SplitDraft&)> checks) {
+  for (const auto check : checks) {
+    if (auto passed = check(draft); !passed) return passed;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> check_columns(const SplitDraft& draft) {
+  for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
+    const std::vector<Action>& actions = draft.effects[i].actions;
+    for (const Action& dropped : actions) {
+      const auto again = [&](const Action& added) {
+        return added.kind == ActionKind::kAddColumn && added.object == dropped.object && added.part == dropped.part;
+      };
+      const auto is_here = [&](Stage stage) {
+        return std::ranges::any_of(draft.pieces, [&](const Piece& piece) {
+          return piece.statement == i && !piece.neutral && piece.stage == stage;
+        });
+      };
+      if (dropped.kind != ActionKind::kDropColumn || std::ranges::none_of(actions, again)) continue;
+      if (!is_here(Stage::kPreDeploy) || !is_here(Stage::kPostDeploy)) continue;
+      return draft.refuse(
+          i, "SPLIT_REFUSED",
+          "drops column " + dropped.part + " of " + describe(dropped.object) +
+              " and adds it again, but old code needs the old column and new code the new one. Recipe: give the new "
+              "column another name, move the code to it, and drop the old one after the deployment");
+    }
+  }
+  return {};
+}
+
+Result<void> check_isolation(const SplitDraft& draft) {
+  for (std::size_t i = draft.up.first; i < draft.up.last && !draft.migration.up.no_transaction; ++i) {
+    if (!match_sql(draft.up.statements[i].text, "SET TRANSACTION ISOLATION LEVEL {level}")) continue;
+    return draft.refuse(
+        i, "SPLIT_REFUSED",
+        "sets the isolation level, which separate files cannot share. Keep "
+        "the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage");
+  }
+  return {};
+}
+
+Result<void> check_stages(const SplitDraft& draft) {
+  return first_refusal(draft, {check_order, check_copies, check_snapshots, check_types, check_cleanups});
+}
+
+Result<void> check_files(const SplitDraft& draft) {
+  return first_refusal(draft, {check_access, check_drops, check_transaction});
+}
+
+}  // namespace syzygy

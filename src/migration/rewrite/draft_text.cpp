@@ -1,0 +1,224 @@
+#include "migration/rewrite/draft_text.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "migration/source/formats.h"
+#include "migration/sql/readers.h"
+#include "migration/stage/transaction.h"
+
+namespace syzygy {
+namespace {
+
+std::string_view without_line_end(std::string_view text) { return text.substr(0, text.find_last_not_of('\n') + 1); }
+
+// Whether old code cannot violate this unique index because the migration also adds its column or drops a stricter
+// index. Lint cannot see that once the index is in its own file.
+bool is_kept_unique(const SplitDraft& draft, const Piece& piece) {
+  const Action& index = piece.analysis.actions.front();
+  if (!piece.outside || piece.stage != Stage::kPreDeploy || index.constraint != ConstraintKind::kUnique) return false;
+  const std::vector<Action>& written = draft.effects[piece.statement].actions;
+  for (std::size_t i = 0; i < written.size(); ++i) {
+    const bool breaks = draft.classified[piece.statement].actions[i].classification.verdict == Verdict::kPostDeploy;
+    if (breaks && written[i].constraint == ConstraintKind::kUnique)
+      return false;  // lint should still report a --stage override
+  }
+  const auto adds_column = [&](const Piece& other) {
+    return std::ranges::any_of(other.analysis.actions, [&](const Action& one) {
+      return one.kind == ActionKind::kAddColumn && related(one.object, index.on) && index.columns == one.columns;
+    });
+  };
+  if (std::ranges::any_of(draft.pieces, adds_column)) return true;
+  Schema before = draft.directory;
+  return classify({piece.analysis}, true, draft.options.stages.new_constraint, before).front().whole.verdict ==
+         Verdict::kPostDeploy;
+}
+
+// Lint accepts a CHECK or a foreign key on new columns only if the same file adds them. Returns the rule that would
+// report `constraint` because an earlier file adds them now; empty if there is none.
+std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& constraint, const DraftFile& file) {
+  const bool check = constraint.constraint == ConstraintKind::kCheck;
+  if (file.stage != Stage::kPreDeploy || constraint.kind != ActionKind::kAddConstraint) return {};
+  if (constraint.columns.empty() || (!check && constraint.constraint != ConstraintKind::kForeignKey)) return {};
+  bool added_elsewhere = false;
+  for (const std::string& column : std::span(constraint.columns).first(check ? constraint.columns.size() : 1)) {
+    const auto adds_column = [&](const Action& one) {
+      return one.kind == ActionKind::kAddColumn && same_object(one.object, constraint.object) && one.part == column &&
+             (!check || constraint.null_passes || one.fills_itself);
+    };
+    const auto adds = [&](const Piece& piece) { return std::ranges::any_of(piece.analysis.actions, adds_column); };
+    if (std::ranges::none_of(draft.pieces, adds)) return {};
+    added_elsewhere |= std::ranges::none_of(file.pieces, [&](std::size_t index) { return adds(draft.pieces[index]); });
+  }
+  if (!added_elsewhere) return {};
+  return check ? "new-check" : "new-foreign-key";
+}
+
+// Adds the settings that precede the file's statements, and the later ones that reset them.
+void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<std::size_t>& to) {
+  std::set<std::pair<ActionDetail, std::string>> set;
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    if (!draft.pieces[i].setting) continue;
+    const Action& action = draft.pieces[i].analysis.actions.back();
+    if (file.outside && action.part == kSetLocal) continue;  // SET LOCAL has no effect outside a transaction
+    if (i < file.pieces.back()) set.emplace(action.detail, action.setting);
+    if (set.contains({action.detail, action.setting}) || (action.detail == ActionDetail::kResetAll && !set.empty()))
+      to.push_back(i);
+  }
+}
+
+void write_up(SplitDraft& draft) {
+  std::set<std::size_t> led;  // statements whose comments were written
+  // Comments stay with the original statement if it is kept, and otherwise go with its first piece.
+  std::set<std::size_t> kept;
+  for (const Piece& piece : draft.pieces) {
+    if (piece.text.empty()) kept.insert(piece.statement);
+  }
+  for (DraftFile& file : draft.files) {
+    std::string& text = file.part.up;
+    if (&file == &draft.files.front()) text = draft.up.chunks.header;
+    std::vector<std::size_t> in_order = file.pieces;
+    add_settings(draft, file, in_order);
+    std::ranges::sort(in_order);
+    for (const std::size_t index : in_order) {
+      const Piece& piece = draft.pieces[index];
+      const Chunk& chunk = draft.up.chunks.statements[piece.statement];
+      const bool leads = !kept.contains(piece.statement) && led.insert(piece.statement).second;
+      if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
+      for (const Action& action : piece.analysis.actions) {
+        const std::string_view rule = rule_misled_by_split(draft, action, file);
+        if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
+      }
+      if (piece.text.empty()) {
+        text += ended(chunk.text());
+        continue;
+      }
+      if (leads) {
+        text += ended(chunk.before);
+        for (const Comment& comment : draft.up.statements[piece.statement].comments) {
+          const bool inside = comment.place > draft.up.statements[piece.statement].place;
+          if (inside && !piece.text.contains(comment.text)) text += comment.text + "\n";
+        }
+      }
+      const std::string after = leads ? std::string(trimmed(without_line_end(chunk.after))) : "";
+      text += piece.text + ";" + (after.empty() ? "" : "  " + after) + "\n";
+    }
+    if (text.starts_with('\n') && &file != &draft.files.front()) text.erase(0, text.find_first_not_of('\n'));
+  }
+  if (!draft.files.empty()) draft.files.back().part.up += draft.up.chunks.rest;
+}
+
+enum class Match : std::uint8_t { kInverse, kPart, kThing };
+
+bool inverse_kinds(ActionKind undo, ActionKind up) {
+  using enum ActionKind;
+  static constexpr std::array<std::pair<ActionKind, ActionKind>, 6> kPairs = {
+      std::pair{kDrop, kCreate},
+      std::pair{kDropColumn, kAddColumn},
+      std::pair{kDropConstraint, kAddConstraint},
+      std::pair{kDropNotNull, kSetNotNull},
+      std::pair{kDropDefault, kSetDefault},
+      std::pair{kDetachPartition, kAttachPartition}};
+  return (undo == up && (undo == kRename || undo == kAlterColumnType)) ||
+         std::ranges::any_of(kPairs, [&](const auto& pair) {
+           return (pair.first == undo && pair.second == up) || (pair.first == up && pair.second == undo);
+         });
+}
+
+bool undoes(const Action& undo, const Action& up, Match match) {
+  const bool same = related(undo.object, up.object) ||
+                    (up.kind == ActionKind::kRename && up.part.empty() && undo.object.name == up.new_name);
+  const bool belongs = related(undo.on, up.object) || related(undo.object, up.on);
+  if (match == Match::kThing) return same || belongs;
+  const bool part = same && (undo.part == up.part || (!up.new_name.empty() && undo.part == up.new_name));
+  return part && (match == Match::kPart || inverse_kinds(undo.kind, up.kind));
+}
+
+std::optional<std::size_t> file_undone_by(const SplitDraft& draft, const Analysis& down) {
+  if (draft.files.size() == 1) return 0;
+  // Prefer the inverse action on the same part, then any action on that part, then any on the same object.
+  for (const Match match : {Match::kInverse, Match::kPart, Match::kThing}) {
+    for (std::size_t i = draft.pieces.size(); i-- > 0;) {
+      const Piece& piece = draft.pieces[i];
+      if (!piece.principal || piece.setting) continue;
+      for (const Action& up : piece.analysis.actions) {
+        for (const Action& undo : down.actions) {
+          if (undoes(undo, up, match)) return draft.file_of(i);
+        }
+      }
+    }
+  }
+  const bool nothing =
+      std::ranges::all_of(down.actions, [](const Action& action) { return action.kind == ActionKind::kSession; });
+  return nothing ? std::optional<std::size_t>(0) : std::nullopt;
+}
+
+Result<void> write_down(SplitDraft& draft) {
+  auto down = read_half(draft.options.dialect, *draft.migration.down);
+  if (!down) return std::unexpected(down.error());
+  std::vector<std::string> texts(draft.files.size());
+  for (std::size_t i = down->first; i < down->last; ++i) {
+    const auto file = file_undone_by(draft, down->analyses[i]);
+    if (!file) {
+      return failure(ErrorCode::kFailedPrecondition, "SPLIT_DOWN",
+                     at(draft.migration.down->path, down->statements[i].place) +
+                         ": cannot determine which split file this down statement reverts, because no up statement "
+                         "uses the same object; split the migration manually, or remove the down migration and add "
+                         "it to the split files afterwards",
+                     {{"file", draft.migration.down->path}, {"line", std::to_string(down->statements[i].place.line)}});
+    }
+    texts[*file] += ended(down->chunks.statements[i].text());
+    if (down->analyses[i].in_transaction == InTransaction::kRefused) draft.files[*file].part.down_no_transaction = true;
+  }
+  for (std::size_t f = 0; f < draft.files.size(); ++f) {
+    std::string before;
+    std::string after;
+    for (std::size_t k = draft.files[f].pieces.size(); k-- > 0;) {
+      const Piece& piece = draft.pieces[draft.files[f].pieces[k]];
+      if (piece.down.empty()) continue;
+      (piece.down_last ? after : before) += piece.down + ";\n";
+      if (piece.down_outside) draft.files[f].part.down_no_transaction = true;
+    }
+    draft.files[f].part.down = before + texts[f] + after;
+  }
+  return {};
+}
+
+// Reparses the output, so that a file that cannot be applied is never written.
+Result<void> check_parts(const SplitDraft& draft) {
+  for (const DraftFile& file : draft.files) {
+    const SplitPart& part = file.part;
+    Script script;
+    script.path = draft.migration.up.path;
+    for (const bool down : {false, true}) {
+      script.text = down ? part.down : part.up;
+      script.no_transaction = down ? part.down_no_transaction : part.no_transaction;
+      const auto statements = split_statements(draft.options.dialect, script.text, script.path);
+      if (!statements) return std::unexpected(statements.error());
+      std::vector<Analysis> analyses;
+      for (const Statement& statement : *statements) {
+        analyses.push_back(analyze_statement(draft.options.dialect, statement.text));
+      }
+      const auto mode = transaction_mode(draft.options.dialect, script, *statements, analyses);
+      if (!mode && down && mode.error().reason == "NOT_IN_TRANSACTION") continue;  // as its author wrote it
+      if (!mode) return std::unexpected(mode.error());
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> write_files(SplitDraft& draft) {
+  write_up(draft);
+  if (draft.migration.down) {
+    if (auto down = write_down(draft); !down) return down;
+  }
+  return check_parts(draft);
+}
+
+}  // namespace syzygy

@@ -1,0 +1,11 @@
+// draft_text.h - writes the SQL of a split's files, with the original's comments, settings and down migration. Pure.
+#pragma once
+
+#include "migration/rewrite/draft.h"
+
+namespace syzygy {
+
+// Sets the text of each file's part, and parses it again. REQUIRES: the pieces are grouped into files.
+Result<void> write_files(SplitDraft& draft);
+
+}  // namespace syzygy
