@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -29,6 +30,9 @@ struct TableFacts {
   // The unique keys without NULL whose index returns rows in the order of `<`, and whose values survive as text. The
   // primary key is first.
   std::vector<std::vector<std::string>> keys = {};
+  // The types of those key columns whose bounds also hold for any column that equals them; text could differ by
+  // collation.
+  std::map<std::string, std::string> bounding_types = {};
   std::vector<Trigger> triggers = {};  // for the statement's verb
   bool refers_to_itself = false;       // by a foreign key, directly or through cascading deletes
   // The columns that a constraint compares between rows only when the statement or transaction ends.

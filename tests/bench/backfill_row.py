@@ -1,6 +1,6 @@
-"""A backfill under load: Syzygy's directive beside no migration, a plain UPDATE and pgroll.
+"""A backfill under load: Syzygy's directive beside no migration, the plain statement and pgroll.
 
-Each measurement fills a column in a fresh copy of one table, and then checks that every row was filled.
+Each measurement runs in a fresh copy of one database, and then checks that no row was left out.
 """
 
 import json
@@ -13,6 +13,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import pgroll_peer
+from backfill_shapes import FILL, LARGE, NOTHING, PGROLL, PLAIN, SHAPES, SYZYGY, Shape
 from figures import MS, Bench, Failed, ms
 from servers import Daemon, Postgres, Process, run
 
@@ -20,36 +21,10 @@ sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tool
 
 QUERIES_PER_SECOND = 300
 IDLE_SECONDS = 10
-UPDATE = "UPDATE orders SET cents = amount * 100 WHERE cents IS NULL;\n"
-NOTHING, PLAIN, PGROLL, SYZYGY = "no migration", "plain UPDATE", "pgroll", "**Syzygy**"
 # The goals.
 EXTRA_WAIT = 20 * MS
-TIMES_PLAIN = 2
-TOLERANCE = 1.25  # for "constant" memory and "linear" time
-
-
-@dataclass(frozen=True)
-class Table:
-    name: str
-    rows: int
-    key: str
-    tools: tuple[str, ...]
-
-    def setup(self) -> list[str]:
-        """The application finds its rows by `id`, so a table with a UUID key has a second index."""
-        uuid = ", md5(n::text)::uuid AS key" if self.key == "key" else ""
-        columns = f"n::bigint AS id, (n % 10000)::bigint AS customer_id, (n % 1000)::numeric AS amount{uuid}"
-        return [
-            f"CREATE TABLE orders AS SELECT {columns} FROM generate_series(1, {self.rows}) n",
-            f"ALTER TABLE orders ADD PRIMARY KEY ({self.key})",
-            *(["CREATE INDEX ON orders (id)"] if uuid else []),
-            "VACUUM ANALYZE orders",
-        ]
-
-
-INTEGER = Table("integer key", 1_000_000, "id", (NOTHING, PLAIN, SYZYGY, PGROLL))
-UUID = Table("UUID key", 1_000_000, "key", (PLAIN, SYZYGY))
-LARGE = Table("ten million rows", 10_000_000, "id", (SYZYGY,))
+TIMES_PLAIN = 3
+TOLERANCE = 1.2  # for "constant" memory and "linear" time
 
 
 @dataclass(frozen=True)
@@ -60,26 +35,25 @@ class Figures:
 
 
 def backfill(bench: Bench) -> None:
-    results: dict[tuple[Table, str], Figures] = {}
+    results: dict[tuple[Shape, str], Figures] = {}
     with Daemon(bench, "backfill") as daemon, Postgres(bench) as postgres:
-        for number, table in enumerate((INTEGER,) if bench.quick else (INTEGER, UUID, LARGE)):
-            tools = [tool for tool in table.tools if re.search(bench.only, f"{table.name}: {tool}")]
+        for number, shape in enumerate((FILL,) if bench.quick else SHAPES):
+            tools = [tool for tool in shape.tools if re.search(bench.only, f"{shape.name}: {tool}")]
             if PGROLL in tools and not _install_pgroll(bench):
                 tools.remove(PGROLL)
             if not tools:
                 continue
             _psql(postgres, "postgres", f"CREATE DATABASE table{number}")
-            _psql(postgres, f"table{number}", *table.setup())
+            _psql(postgres, f"table{number}", *shape.setup())
             for tool in tools:
                 database = f"backfill{len(results)}"
                 _psql(postgres, "postgres", f"CREATE DATABASE {database} TEMPLATE table{number} STRATEGY file_copy")
-                results[table, tool] = _measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, tool))
-                filled = "SELECT count(cents) FROM orders"
-                if tool != NOTHING and int(_psql(postgres, database, filled)) != table.rows:
-                    raise Failed(f"{tool} did not fill every row")
+                results[shape, tool] = _measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, shape, tool))
+                if tool != NOTHING and int(_psql(postgres, database, f"SELECT count(*) FROM orders WHERE {shape.left_out}")) != 0:
+                    raise Failed(f"{shape.name}: {tool} left out rows")
                 _psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
-                _report(bench, table, tool, results)
-    bench.raw["backfill"] = {f"{table.name}: {tool}": asdict(figures) for (table, tool), figures in results.items()}
+                _report(bench, shape, tool, results)
+    bench.raw["backfill"] = {f"{shape.name}: {tool}": asdict(figures) for (shape, tool), figures in results.items()}
 
 
 def _install_pgroll(bench: Bench) -> bool:
@@ -95,7 +69,7 @@ def _install_pgroll(bench: Bench) -> bool:
     return True
 
 
-def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, tool: str) -> list[object]:
+def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, shape: Shape, tool: str) -> list[object]:
     """Returns the command to measure."""
     url, directory = _url(postgres, database), daemon.root / database
     directory.mkdir()
@@ -107,7 +81,7 @@ def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, to
         return [*pgroll_peer.migration(pgroll(), url, directory, "a filled column")]
     _psql(postgres, database, "ALTER TABLE orders ADD COLUMN cents bigint")
     file = directory / "0001_cents.sql"
-    file.write_text(f"-- syzygy:backfill\n{UPDATE}")
+    file.write_text(f"-- syzygy:backfill\n{shape.statement};\n")
     party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
     return {
         NOTHING: ["sleep", IDLE_SECONDS],
@@ -142,29 +116,29 @@ def _peak_memory(pid: int) -> int:
     return int(found.group(1)) * 1024 if found else 0
 
 
-def _report(bench: Bench, table: Table, tool: str, results: dict[tuple[Table, str], Figures]) -> None:
+def _report(bench: Bench, shape: Shape, tool: str, results: dict[tuple[Shape, str], Figures]) -> None:
     """A goal is judged if the line that it refers to was measured."""
-    name, figures = f"backfill, {table.name}: {tool}", results[table, tool]
+    name, figures = f"backfill, {shape.name}: {tool}", results[shape, tool]
     took = f"took {figures.took / 1e9:.1f} s" + (f"; peak memory {figures.peak_memory / 1e6:.1f} MB" if tool == SYZYGY else "")
-    if table is LARGE:  # the application uses only the first million rows, so its waits say little here
+    if shape is LARGE:  # the application uses only the first million rows, so its waits say little here
         bench.line(name, "", took)
-        if small := results.get((INTEGER, SYZYGY)):
-            _ratio(bench, f"{name}, time against a million", figures.took / small.took, TOLERANCE * LARGE.rows / INTEGER.rows)
+        if small := results.get((FILL, SYZYGY)):
+            _ratio(bench, f"{name}, time against a million", figures.took / small.took, TOLERANCE * LARGE.rows / FILL.rows)
             _ratio(bench, f"{name}, memory against a million", figures.peak_memory / small.peak_memory, TOLERANCE)
         return
     longest = max(figures.waits)
     cells = (name, f"longest wait {ms(longest)}", took)
-    if tool == SYZYGY and (idle := results.get((INTEGER, NOTHING))):
+    if tool == SYZYGY and (idle := results.get((shape, NOTHING)) or results.get((FILL, NOTHING))):
         limit = max(idle.waits) + EXTRA_WAIT
         bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
     else:
         bench.line(*cells)
-    if tool == SYZYGY and (plain := results.get((table, PLAIN))):
-        _ratio(bench, f"{name}, time against the {PLAIN}", figures.took / plain.took, TIMES_PLAIN if table is INTEGER else None)
+    if tool == SYZYGY and (plain := results.get((shape, PLAIN))):
+        _ratio(bench, f"{name}, time against the {PLAIN}", figures.took / plain.took, TIMES_PLAIN)
 
 
-def _ratio(bench: Bench, name: str, ratio: float, limit: float | None) -> None:
-    bench.line(name, f"{ratio:.2f} times", "", f"≤ {limit:g} times" if limit else "", ratio <= limit if limit else None)
+def _ratio(bench: Bench, name: str, ratio: float, limit: float) -> None:
+    bench.line(name, f"{ratio:.2f} times", "", f"≤ {limit:g} times", ratio <= limit)
 
 
 def _url(postgres: Postgres, database: str) -> str:

@@ -140,8 +140,9 @@ TEST_F(Overtaking, FollowsASqliteTrigger) {
   queue("CREATE TRIGGER Sync AFTER UPDATE OF note ON Orders BEGIN UPDATE totals SET cents = NEW.price; END;",
         "UPDATE orders SET note = note", Dialect::kSqlite);
   expect_held({"DROP TRIGGER sync", "ALTER TABLE orders DROP COLUMN price", "DROP TABLE totals",
-               "INSERT OR REPLACE INTO totals VALUES (1)", "DELETE FROM orders WHERE id = 1"});
-  expect_free({"ALTER TABLE orders ADD COLUMN extra int", "DROP TRIGGER other"});
+               "INSERT OR REPLACE INTO totals VALUES (1)", "DELETE FROM orders WHERE id = 1",
+               "CREATE TABLE notes AS SELECT note FROM orders"});
+  expect_free({"ALTER TABLE orders ADD COLUMN extra int", "DROP TRIGGER other", "CREATE TABLE notes (note text)"});
 }
 
 }  // namespace

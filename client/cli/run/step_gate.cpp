@@ -14,10 +14,10 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kGateAskedAgain{1'000};
-constexpr Duration kGateQuiet{3'000};          // a shorter outage is not mentioned
-constexpr Duration kGateAttempt{15'000};       // after that, between two looks at the stop token
-constexpr Duration kGatePatienceMax{600'000};  // for an unreachable daemon
-constexpr std::size_t kAfterBackfillsMax = 256;
+constexpr Duration kGateQuiet{3'000};            // a shorter outage is not mentioned
+constexpr Duration kGateAttempt{15'000};         // after that, between two looks at the stop token
+constexpr Duration kGatePatienceMax{600'000};    // for an unreachable daemon
+constexpr std::size_t kAfterBackfillsMax = 256;  // the daemon remembers no more than the newest of a target
 
 GateAnswer stopped_by_daemon(const Session& session, const RoundId& id, const v1::BeginStepResponse& answer) {
   if (const v1::Round* round = find_round(answer.target(), id); round != nullptr && stopped_between_steps(*round)) {

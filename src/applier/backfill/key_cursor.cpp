@@ -8,6 +8,7 @@
 #include "applier/backfill/key_choice.h"
 #include "base/escaping.h"
 #include "db/quote.h"
+#include "migration/sql/own_conditions.h"
 
 namespace syzygy::migration {
 namespace {
@@ -62,13 +63,16 @@ Sql<std::string> check_definitions(Backfilling& db, const std::string& settings,
 
 class KeyCursor final : public BackfillCursor {
  public:
-  KeyCursor(Driver& db, const BackfillTable& table, BatchedStatement statement, BackfillRecord record, bool confines,
-            std::uint64_t rows_max)
+  KeyCursor(Driver& db, const BackfillTable& table, BatchedStatement statement, BackfillRecord record,
+            const KeyedTable& keyed, std::uint64_t rows_max)
       : db_(db),
         table_(table),
         statement_(std::move(statement)),
         record_(std::move(record)),
-        confines_(confines),
+        confines_(keyed.confines),
+        bounding_type_(keyed.bounding_type),
+        joined_(bounding_type_.empty() ? std::vector<ColumnPath>()
+                                       : equated_columns(statement_.within("true"), keyed.key.front())),
         rows_max_(rows_max) {}
 
   [[nodiscard]] BatchLimits limits() const override { return {kBatchRowsMin, rows_max_}; }
@@ -95,7 +99,8 @@ class KeyCursor final : public BackfillCursor {
     Batch batch;
     const bool full = !end->empty();
     const std::string range = key_range(key_columns(record_.key, statement_.qualifier), after, full ? *end : last);
-    batch.sql = confines_ ? backfilling.confined(statement_.within(range), range) : statement_.within(range);
+    const std::string sql = statement_.within(range + joined_range(after, full ? *end : last));
+    batch.sql = confines_ ? backfilling.confined(sql, range) : sql;
     batch.position = full ? join_key(*end) : record_.last_key;
     // The rows of the last batch are not counted.
     batch.done = full ? record_.done + size : std::clamp(record_.total, record_.done, record_.done + size);
@@ -121,11 +126,26 @@ class KeyCursor final : public BackfillCursor {
   }
 
  private:
+  // The planner does not carry a range across a join. With its own bounds, a joined table or a subquery with GROUP BY
+  // is read only for this batch. They are inclusive, so that a conversion which rounds excludes no row.
+  [[nodiscard]] std::string joined_range(const KeyValues& after, const KeyValues& last) const {
+    std::string sql;
+    for (const ColumnPath& path : joined_) {
+      std::string column;
+      for (const std::string& name : path) column += (column.empty() ? "" : ".") + quoted_identifier(name);
+      if (!after.empty()) sql += fmt::format(" AND {} >= {}::{}", column, after.front(), bounding_type_);
+      sql += fmt::format(" AND {} <= {}::{}", column, last.front(), bounding_type_);
+    }
+    return sql;
+  }
+
   Driver& db_;
   const BackfillTable& table_;
   BatchedStatement statement_;
   BackfillRecord record_;
   bool confines_;
+  std::string bounding_type_;
+  std::vector<ColumnPath> joined_;  // the columns that equal the key's first
   std::uint64_t rows_max_;
 };
 
@@ -147,6 +167,9 @@ Sql<std::expected<KeyedTable, std::string>> inspect_backfill(Backfilling& db, co
     return std::unexpected(plan.error());
   }
   KeyedTable table{std::move(*key)};
+  if (const auto type = facts->bounding_types.find(table.key.front()); type != facts->bounding_types.end()) {
+    table.bounding_type = type->second;
+  }
   for (const TableFacts::Trigger& trigger : facts->triggers) {
     table.confines = table.confines || trigger.changes_row;
     if (trigger.on_every_row) table.triggers += (table.triggers.empty() ? "" : ", ") + trigger.name;
@@ -169,8 +192,8 @@ std::string batched_text(const BatchedStatement& statement) {
 }
 
 std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
-                                           BackfillRecord record, bool confines, std::uint64_t rows_max) {
-  return std::make_unique<KeyCursor>(db, table, std::move(statement), std::move(record), confines, rows_max);
+                                           BackfillRecord record, const KeyedTable& keyed, std::uint64_t rows_max) {
+  return std::make_unique<KeyCursor>(db, table, std::move(statement), std::move(record), keyed, rows_max);
 }
 
 }  // namespace syzygy::migration

@@ -17,8 +17,9 @@ namespace syzygy::migration {
 
 struct KeyedTable {
   std::vector<std::string> key;
-  std::string triggers = {};  // the application's that fire for every row
-  bool confines = false;      // a trigger could move a row out of its batch
+  std::string triggers = {};       // the application's that fire for every row
+  bool confines = false;           // a trigger could move a row out of its batch
+  std::string bounding_type = {};  // of the key's first column; see TableFacts::bounding_types
 };
 
 // Checks the statement against the database as it is now. The inner error says why it cannot run in batches, and what
@@ -35,6 +36,6 @@ std::string batched_text(const BatchedStatement& statement);
 
 // Starts at record.position. `db` and `table` must outlive it.
 std::unique_ptr<BackfillCursor> key_cursor(Driver& db, const BackfillTable& table, BatchedStatement statement,
-                                           BackfillRecord record, bool confines, std::uint64_t rows_max);
+                                           BackfillRecord record, const KeyedTable& keyed, std::uint64_t rows_max);
 
 }  // namespace syzygy::migration

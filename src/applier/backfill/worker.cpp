@@ -137,7 +137,7 @@ Result<BackfillEnd> GuardedTarget::work_on_backfill(const BackfillWork& work, co
   const Context context{run, step, options, progress, stop};
   const std::string what = batched_text(*statement);
   const auto cursor =
-      key_cursor(*db_, backfills_, std::move(*statement), record, (*table)->confines, options_.backfill.batch_rows);
+      key_cursor(*db_, backfills_, std::move(*statement), record, **table, options_.backfill.batch_rows);
   BackfillLoop loop(*this, context, record, *cursor,
                     {.guard = Guard::kBackfillRow, .what = what, .time_max = work.time_max});
   const BackfillLoop::Ending ending = loop.run();

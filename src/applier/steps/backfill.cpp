@@ -60,7 +60,7 @@ class GuardedTarget::BackfillStep {
       return Applied{since(started_), context_.options.last};
     }
     const std::string what = batched_text(*statement);
-    const auto cursor = key_cursor(db_, target_.backfills_, std::move(*statement), record_, table->confines,
+    const auto cursor = key_cursor(db_, target_.backfills_, std::move(*statement), record_, *table,
                                    target_.options_.backfill.batch_rows);
     return run(*cursor, what);
   }

@@ -44,7 +44,9 @@ constexpr const char* kKeysQuery = R"(
 select i.indexrelid, a.attname, a.attnotnull and a.attgenerated = '' and i.indoption[n] = 0
   and i.indcollation[n] = a.attcollation and o.opcdefault and pg_catalog.pg_opclass_is_visible(o.oid)
   and (t.typcategory in ('B', 'D', 'I', 'N', 'S', 'T', 'U', 'V') or t.typtype = 'e')
-  and t.typoutput::text not in ('float4out', 'float8out', 'cash_out', 'jsonb_out')
+  and t.typoutput::text not in ('float4out', 'float8out', 'cash_out', 'jsonb_out'),
+  case when t.typoutput::text in ('int2out', 'int4out', 'int8out') then 'pg_catalog.int8'
+    when t.typoutput::text = 'uuid_out' then 'pg_catalog.uuid' else '' end
 from pg_catalog.pg_index i cross join pg_catalog.generate_series(0, i.indnkeyatts - 1) n
   join pg_catalog.pg_attribute a on a.attrelid = i.indrelid and a.attnum = i.indkey[n]
   join pg_catalog.pg_type t on t.oid = a.atttypid join pg_catalog.pg_opclass o on o.oid = i.indclass[n]
@@ -181,6 +183,9 @@ Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
                    : about[3] == "t"                    ? Obstacle::kRowSecurity
                                                         : Obstacle::kNone;
   facts.keys = usable_keys((*all)[1]);
+  for (const Row& row : (*all)[1]) {
+    if (!row[3].empty()) facts.bounding_types.emplace(row[1], row[3]);
+  }
   for (const Row& row : (*all)[2]) {
     facts.triggers.push_back({row[0], row[1], row[2] == "t", row[3] == "t" && !statement.deletes});
   }

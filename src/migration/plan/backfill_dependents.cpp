@@ -16,8 +16,15 @@ bool runs_code(const Action& action) {
   const ActionKind kind = action.kind;
   return kind == ActionKind::kInsert || kind == ActionKind::kUpdate || kind == ActionKind::kDelete ||
          kind == ActionKind::kTruncate || kind == ActionKind::kSelect || kind == ActionKind::kOpaque ||
-         action.detail == ActionDetail::kAsQuery || action.detail == ActionDetail::kRefresh || action.converts ||
+         action.detail == ActionDetail::kRefresh || action.converts ||
          (kind == ActionKind::kAddColumn && action.default_kind == DefaultKind::kFunction);
+}
+
+// SQLite's analysis does not mark CREATE TABLE ... AS, the only form of that statement that reads a relation.
+bool copies_rows(Dialect dialect, std::string_view statement, const Action& action) {
+  if (action.detail == ActionDetail::kAsQuery) return true;
+  if (action.kind != ActionKind::kCreate || action.object.kind != ObjectKind::kTable) return false;
+  return dialect == Dialect::kSqlite && !references_of(dialect, statement).read.empty();
 }
 
 bool belongs_to_table(const ObjectName& object) {
@@ -47,7 +54,10 @@ class BackfillDependents::Conflicts {
     for (const Action& action : analysis.actions) {
       if (std::string why = by_definition(statement, action); !why.empty()) return why;
     }
-    if (std::ranges::none_of(analysis.actions, runs_code)) return "";
+    const auto runs = [&](const Action& action) {
+      return runs_code(action) || copies_rows(definitions_.dialect(), statement, action);
+    };
+    if (std::ranges::none_of(analysis.actions, runs)) return "";
     const Reach theirs = reach_of(statement, definitions_);
     const auto is_opaque = [](const Action& action) { return action.kind == ActionKind::kOpaque; };
     if (theirs.runs_ddl || std::ranges::any_of(analysis.actions, is_opaque)) {
@@ -156,7 +166,7 @@ class BackfillDependents::Conflicts {
     if (belongs_to_table(object)) return changes(action.on) ? uses_text(action.on.name) : "";
     if (action.kind == ActionKind::kReplace) return by_object_change(object);
     if (action.detail == ActionDetail::kInherits && uses(action.other)) return uses_text(action.other.name);
-    if (action.detail == ActionDetail::kAsQuery && assume_worst_) return "it reads rows";
+    if (assume_worst_ && copies_rows(definitions_.dialect(), statement, action)) return "it reads rows";
     // An overload, or the same name earlier in the search path, can take the place of what the backfill uses.
     const bool competes = object.kind == ObjectKind::kFunction
                               ? ours_.routines.contains(object.name)

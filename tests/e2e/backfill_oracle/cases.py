@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from random import Random
 
-from .statements import generate_statement
+from .statements import LATER_MIGRATIONS, generate_statement
 from .tables import Table, generate_table
 
 _KILL_POINTS = ("target_batch_before_commit", "target_batch_after_commit")
@@ -21,6 +21,10 @@ class Run:
     kill_at: str = ""  # a value of SYZYGY_KILL_AT
     settings: dict[str, str] = field(default_factory=dict)  # the database's defaults
 
+    @property
+    def fatal_batch(self) -> int | None:
+        return int(self.kill_at.partition(":")[2]) if self.kill_at else None
+
 
 @dataclass(frozen=True)
 class Case:
@@ -32,6 +36,7 @@ class Case:
     background: bool
     batch_rows: int
     runs: tuple[Run, ...]  # all but the last are killed
+    later: str = ""  # a migration that arrives while the backfill is queued
 
     @property
     def migration(self) -> str:
@@ -39,7 +44,7 @@ class Case:
 
     def __str__(self) -> str:
         database = "PostgreSQL" if self.on_postgres else "SQLite"
-        return f"case {self.number}: {database}, {self.table.description}, --batch-rows {self.batch_rows}\n{self.migration}"
+        return f"case {self.number}: {database}, {self.table.description}, --batch-rows {self.batch_rows}\n{self.migration}\n{self.later}"
 
 
 def generate_case(seed: int, number: int) -> Case:
@@ -49,8 +54,9 @@ def generate_case(seed: int, number: int) -> Case:
     template, everyday = generate_statement(random, on_postgres)
     if table.trap and random.random() < 0.5:
         template = table.trap
-    statement = template.format(table=table.name, key=table.key[-1])
+    statement = template.format(table=table.name, first=table.key[0], key=table.key[-1])
     kills = [f"{random.choice(_KILL_POINTS)}:{random.randint(1, 4)}" for _ in range(random.choice((0, 1, 1, 2)))]
     runs = tuple(Run(kill_at, random.choice(_SESSION_SETTINGS) if on_postgres else {}) for kill_at in (*kills, ""))
     background, batch_rows = random.random() < 0.5, random.choice((1, 3, 7, 16))
-    return Case(number, on_postgres, table, statement, everyday and table.everyday, background, batch_rows, runs)
+    later = random.choice(LATER_MIGRATIONS).format(table=table.name) if background and random.random() < 0.5 else ""
+    return Case(number, on_postgres, table, statement, everyday and table.everyday, background, batch_rows, runs, later)

@@ -17,8 +17,10 @@ class Database(Protocol):
 
     def rows(self) -> Rows: ...
 
-    def rows_after(self, statements: str) -> Rows | None:
-        """What the statements would leave, or None if they fail. Changes nothing."""
+    def count(self, table: str) -> int: ...
+
+    def rows_after(self, *migrations: str) -> Rows | None:
+        """What the migrations would leave, or None if they fail. Changes nothing."""
 
     def set_defaults(self, settings: dict[str, str]) -> None:
         """Replaces the settings of sessions that start later."""
@@ -41,10 +43,14 @@ class PostgresDatabase:
         query = " UNION ALL ".join(f"SELECT tableoid::regclass || ' ' || whole::text FROM ONLY {name} AS whole" for (name,) in tables)
         return Counter(str(row) for (row,) in self._connection.execute(query))
 
-    def rows_after(self, statements: str) -> Rows | None:
+    def count(self, table: str) -> int:
+        return len(self._connection.execute(f"SELECT FROM {table}").fetchall())
+
+    def rows_after(self, *migrations: str) -> Rows | None:
         with self._connection.transaction(force_rollback=True):
             try:
-                self.execute(f"{statements}\n; SET CONSTRAINTS ALL IMMEDIATE")
+                for migration in migrations:
+                    self.execute(f"{migration}\n; SET CONSTRAINTS ALL IMMEDIATE")
             except (psycopg.DataError, psycopg.IntegrityError, psycopg.ProgrammingError):
                 return None
             return self.rows()
@@ -77,11 +83,15 @@ class SqliteDatabase:
     def rows(self) -> Rows:
         return self._rows(self._connection)
 
-    def rows_after(self, statements: str) -> Rows | None:
+    def count(self, table: str) -> int:
+        return len(self._connection.execute(f"SELECT 1 FROM {table}").fetchall())
+
+    def rows_after(self, *migrations: str) -> Rows | None:
         copy = self._connect(":memory:")
         try:
             self._connection.backup(copy)
-            copy.executescript(statements)
+            for migration in migrations:
+                copy.executescript(migration)
             return self._rows(copy)
         except sqlite3.DatabaseError:
             return None

@@ -1,4 +1,4 @@
-"""Statements to backfill with. In each, {table} is the table's name and {key} the last column of its key.
+"""Statements to backfill with. In each, {table} is the table's name, and {first} and {key} are the first and last column of its key.
 
 None gives the same result if it is applied twice to a row, except for the DELETEs.
 """
@@ -23,6 +23,16 @@ _EVERYDAY = (
     "DELETE FROM {table};",
     "DELETE FROM {table} WHERE grp = 1 OR n > 2;",
     "DELETE FROM {table} AS t WHERE NOT EXISTS (SELECT 1 FROM rates WHERE rate_grp = t.grp);",
+)
+_TOTALS = "(SELECT owner, sum(amount) AS total FROM details GROUP BY owner) AS s"
+_EVERYDAY_ON_POSTGRES = (
+    "UPDATE {table} AS t SET n = n + total FROM " + _TOTALS + " WHERE s.owner = t.{first};",
+    "UPDATE {table} SET n = n + total FROM " + _TOTALS + " WHERE grp <> 1 AND {first} = owner;",
+    "UPDATE {table} AS t SET n = n + 1 FROM " + _TOTALS + " WHERE s.owner = t.{first} OR total % 7 = grp;",
+    "UPDATE {table} AS t SET n = n + 1 FROM details AS d WHERE t.{first} = d.owner AND amount % 2 = 0;",
+    "UPDATE {table} AS t SET n = n + 1 FROM details AS d WHERE NOT (t.{first} = d.owner) AND amount = tag + 1;",
+    "DELETE FROM {table} AS t USING details WHERE owner = t.{first} AND amount % 3 = 0;",
+    "UPDATE {table} SET n = n + 1 + length(pg_sleep(CASE WHEN tag % 50 = 7 THEN 0.15 ELSE 0 END)::text);",
 )
 # A backfill may refuse these. Batches would change the meaning of most.
 _UNUSUAL = (
@@ -57,8 +67,22 @@ _UNUSUAL_ON_SQLITE = (
 )
 
 
+# Migrations that arrive while a backfill is queued. Whether they may overtake it depends on its statement and its table.
+LATER_MIGRATIONS = (
+    "UPDATE rates SET rate = rate + 100;",
+    "DELETE FROM details WHERE amount % 2 = 0;",
+    "DROP TABLE details;",
+    "CREATE TABLE snapshot AS SELECT tag, n FROM {table};",
+    "CREATE TABLE snapshot AS SELECT total FROM totals;",
+    "UPDATE {table} SET grp = 1 WHERE tag % 2 = 0;",
+    "ALTER TABLE {table} ADD COLUMN extra int;",
+    "ALTER TABLE {table} DROP COLUMN note;",
+    "ALTER TABLE {table} RENAME COLUMN grp TO kind;",
+)
+
+
 def generate_statement(random: Random, on_postgres: bool) -> tuple[str, bool]:
     """A template, and whether a backfill must accept it."""
     if random.random() < 0.7:
-        return random.choice(_EVERYDAY), True
+        return random.choice(_EVERYDAY + (_EVERYDAY_ON_POSTGRES if on_postgres else ())), True
     return random.choice(_UNUSUAL + (_UNUSUAL_ON_POSTGRES if on_postgres else _UNUSUAL_ON_SQLITE)), False

@@ -1,6 +1,7 @@
 """Generates the table that a backfill changes, and the objects around it.
 
-Besides its key, the table has the columns `tag` (unique), `n`, `grp` and `note`. The table `rates` has at most one row for each `grp`.
+Besides its key, the table has the columns `tag` (unique), `n`, `grp` and `note`. The table `rates` has at most one row for each `grp`, and
+`details` two rows for most of its rows, whose `owner` is the first column of their key.
 """
 
 from dataclasses import dataclass
@@ -129,6 +130,7 @@ def generate_table(random: Random, on_postgres: bool) -> Table:
         shape.before_rows.format(**names),
         insert if rows else "",
         shape.after_rows.format(**names),
+        f"CREATE TABLE details AS SELECT {key[0]} AS owner, tag AS amount FROM {name} CROSS JOIN rates WHERE rate > 0 AND tag % 5 > 0;",
         f"CREATE VIEW totals AS SELECT sum(n) AS total FROM {name};",
         f"CREATE FUNCTION total() RETURNS bigint STABLE LANGUAGE sql AS $$ SELECT sum(n) FROM {name} $$;" if on_postgres else "",
     ]

@@ -1,6 +1,7 @@
 """Runs one case and gives the verdict."""
 
 import enum
+import math
 import signal
 from collections.abc import Callable
 from contextlib import closing
@@ -15,6 +16,8 @@ from .databases import Database, PostgresDatabase, Rows, SqliteDatabase
 
 _REFUSAL_CODES = (65, 80)  # from the statement's text, and from the catalog
 _ROWS_SHOWN = 4
+_SMALLEST_BATCH = 10  # unless --batch-rows is lower
+_HEARTBEATS_MAX = 15  # they pass the same kill points as batches
 
 
 class Verdict(enum.StrEnum):
@@ -29,6 +32,7 @@ class Outcome:
     code: int
     output: str = ""
     kills: int = 0
+    flaw: str = ""  # in how it ran, whatever the rows are
 
 
 @dataclass(frozen=True)
@@ -47,21 +51,36 @@ def backfill_with_syzygy(case: Case, site: Site, database: Database) -> Outcome:
     migrate = site.migrate("eu-west", "--timeout", f"{BOUND:g}s", quorum=1)
     work = ["backfill", "run", "--database", site.database] if case.background else migrate
     ended: list[Ended] = []
+    rows = database.count(case.table.name)
+    batches_max = math.ceil(rows / min(case.batch_rows, _SMALLEST_BATCH)) + _HEARTBEATS_MAX
 
     def execute(command: list[str], run: Run) -> int:
         database.set_defaults(run.settings)
         # The short lease lets the next run take over soon.
-        env = {"SYZYGY_KILL_AT": run.kill_at, "SYZYGY_LEASE": "1s"} if run.kill_at else {}
+        env = (
+            {"SYZYGY_KILL_AT": run.kill_at, "SYZYGY_LEASE": "1s"}
+            if run.kill_at
+            else {"SYZYGY_KILL_AT": f"target_batch_after_commit:{batches_max}"}
+        )
         ended.append(syzygy(*command, "--batch-rows", str(case.batch_rows), env=env))
         return ended[-1].code
 
     if not case.background or execute(migrate, Run(settings=case.runs[-1].settings)) == 0:
+        if case.later:
+            site.write(m0002_later=case.later)
+            execute(site.migrate("eu-west", "--timeout", "1s", quorum=1), Run())  # it overtakes the backfill, or gives up
         for run in case.runs:
             if execute(work, run) == 0:
                 execute(migrate, Run())  # must not repeat the backfill
                 break
     output = "".join(f"--- exit {one.code}\n{one.out}{one.err}" for one in ended)
-    return Outcome(ended[-1].code, output, sum(one.code == -signal.SIGKILL for one in ended))
+    kills, first_kill = sum(one.code == -signal.SIGKILL for one in ended), case.runs[0].fatal_batch
+    flaw = ""
+    if ended[-1].code == -signal.SIGKILL:
+        flaw = f"{rows} rows took {batches_max} batches or more"
+    elif ended[-1].code == 0 and case.everyday and first_kill and rows >= first_kill * case.batch_rows and not kills:
+        flaw = "the worker was meant to be killed, and never was"
+    return Outcome(ended[-1].code, output, kills, flaw)
 
 
 def run_case(daemon: Daemon, postgres: Postgres, case: Case, backfill: Backfill = backfill_with_syzygy) -> Result:
@@ -70,8 +89,10 @@ def run_case(daemon: Daemon, postgres: Postgres, case: Case, backfill: Backfill 
         database: Database = PostgresDatabase(postgres, name) if case.on_postgres else SqliteDatabase(site.path(name))
         with closing(database):
             database.execute(case.table.setup)
-            before, expected = database.rows(), database.rows_after(case.statement)
+            before, expected = database.rows(), database.rows_after(case.statement, case.later)
             outcome = backfill(case, site, database)
+            if outcome.flaw:
+                return Result(case, Verdict.WRONG, outcome.flaw, outcome)
             return Result(case, *_judge(case, outcome.code, before, expected, database.rows()), outcome)
 
 
