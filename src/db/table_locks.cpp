@@ -62,6 +62,7 @@ class TableLocks {
     const bool others_run = runs && !action.if_exists;
     look_at_table(action, runs);
     look_at_other(action, others_run);
+    look_at_dependents(action);
     for (const Action& part : action.parts)
       look(part, others_run && (creates || action.kind == ActionKind::kAddColumn));
   }
@@ -77,13 +78,14 @@ class TableLocks {
   void look_at_table(const Action& action, bool runs) {
     TableLock lock;
     if (runs) lock.certain = certain_locks(action);
+    if (action.kind == ActionKind::kDropConstraint && action.cascade) lock.certain.partners = false;
     switch (action.kind) {
       case ActionKind::kDrop:
       case ActionKind::kTruncate:
         if (action.object.kind == ObjectKind::kTable) lock.partners = TableLock::Partners::kAll;
         break;
       case ActionKind::kDropConstraint:
-        lock.partners = TableLock::Partners::kOfConstraint;
+        lock.partners = action.cascade ? TableLock::Partners::kAll : TableLock::Partners::kOfConstraint;
         lock.part = action.part;
         break;
       case ActionKind::kDropColumn:
@@ -105,6 +107,8 @@ class TableLocks {
   void look_at_other(const Action& action, bool runs) {
     TableLock lock;
     lock.certain.table = runs;
+    if (action.other.kind == ObjectKind::kSequence) return add(action.other, LockMode::kShareRowExclusive);
+    if (action.detail == ActionDetail::kInherit || action.detail == ActionDetail::kNoInherit) return;  // of the parent
     const bool refers = action.kind == ActionKind::kAddColumn || action.kind == ActionKind::kAddConstraint;
     if (refers) return add(action.other, LockMode::kShareRowExclusive, lock);
     const bool detaches = action.kind == ActionKind::kDetachPartition && !action.concurrently;
@@ -114,6 +118,23 @@ class TableLocks {
       lock.with_partitions = false;
       lock.with_default_one = true;
       add(action.other, LockMode::kAccessExclusive, lock);
+    }
+  }
+
+  // A domain's new constraint is checked in every table that uses it.
+  void look_at_dependents(const Action& action) {
+    const ActionKind kind = action.kind;
+    TableLock lock;
+    lock.dependents_of = action.object.kind;
+    lock.with_partitions = false;  // they are dependents
+    lock.with_default_one = kind == ActionKind::kDrop;
+    const bool validates = kind == ActionKind::kSetNotNull || kind == ActionKind::kValidateConstraint ||
+                           (kind == ActionKind::kAddConstraint && !action.not_valid);
+    if (validates && action.object.kind == ObjectKind::kDomain) return add(action.object, LockMode::kShare, lock);
+    if (kind == ActionKind::kDropColumn) lock.part = action.part;
+    const bool drops_table = kind == ActionKind::kDrop && action.object.kind == ObjectKind::kTable;  // or a partition
+    if (drops_table || (action.cascade && (kind == ActionKind::kDrop || kind == ActionKind::kDropColumn))) {
+      add(action.object, LockMode::kAccessExclusive, lock);
     }
   }
 };

@@ -39,6 +39,8 @@ struct TableLock {
     friend auto operator<=>(const Certain&, const Certain&) = default;
   };
   Certain certain = {};
+  // If set, `table` names an object of this kind, and `part` perhaps its column. The lock is on what depends on it.
+  ObjectKind dependents_of = ObjectKind::kNone;
 
   friend auto operator<=>(const TableLock&, const TableLock&) = default;
 };

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/name.h"
+#include "db/postgres/dependents.h"
 #include "db/postgres/transactions.h"
 #include "db/quote.h"
 #include "db/shared_sql.h"
@@ -88,10 +89,9 @@ std::string_view word(TableLock::Partners partners) {
 // Defines `found`: the existing tables that the locks apply to, with their partitions and the tables at the other end
 // of foreign keys. An index stands for its table. `depth` orders parents before partitions.
 constexpr std::string_view kFound = R"(with recursive wanted as (
-  select coalesce(i.indrelid, r.oid) as oid, w.*
-  from (values {}) w (n, name, mode, partners, part, partitions, default_one, certain, certain_below, certain_partners)
-  cross join lateral (select pg_catalog.to_regclass(w.name)::pg_catalog.oid as oid) r
-  left join pg_catalog.pg_index i on i.indexrelid = r.oid where r.oid is not null),
+  select coalesce(i.indrelid, w.relation) as oid, w.*
+  from ({}) w (n, relation, mode, partners, part, partitions, default_one, certain, certain_below, certain_partners)
+  left join pg_catalog.pg_index i on i.indexrelid = w.relation where w.relation is not null),
 tree (n, oid, mode, partitions, certain, certain_below, depth) as (
   (select n, oid, mode, partitions, certain, certain_below, 0 from wanted
   union all select n, case when c.conrelid = w.oid then c.confrelid else c.conrelid end, mode, true, certain_partners, false, 1
@@ -158,6 +158,13 @@ begin
     pg_catalog.set_config('syzygy.lock_clear', clear::bigint::text, true);
 end)";
 
+// The columns of `w` in kFound. `relation` is an expression.
+std::string wanted_row(std::size_t n, const std::string& relation, const TableLock& lock) {
+  return fmt::format("{}, {}::pg_catalog.oid, {}, '{}'::text, {}::text, {}, {}, {}, {}, {}", n, relation,
+                     static_cast<int>(lock.mode), word(lock.partners), quoted_literal(lock.part), lock.with_partitions,
+                     lock.with_default_one, lock.certain.table, lock.certain.partitions, lock.certain.partners);
+}
+
 std::string holders_in_found() {
   std::vector<std::string> modes;
   for (const LockMode mode : kAllModes) {
@@ -216,14 +223,17 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
   for (std::size_t n = 0; n < request.wanted.size();) {
     for (; settings < request.wanted[n].settings; ++settings) queries.push_back({request.settings[settings]});
     std::vector<std::string> values;
+    std::vector<std::string> selects;
     for (; n < request.wanted.size() && request.wanted[n].settings == settings; ++n) {
       const TableLock& lock = request.wanted[n].lock;
-      values.push_back(fmt::format("({}, {}::text, {}, '{}'::text, {}::text, {}, {}, {}, {}, {})", n,
-                                   quoted_literal(lock.table), static_cast<int>(lock.mode), word(lock.partners),
-                                   quoted_literal(lock.part), lock.with_partitions, lock.with_default_one,
-                                   lock.certain.table, lock.certain.partitions, lock.certain.partners));
+      if (lock.dependents_of == ObjectKind::kNone) {
+        values.push_back("(" + wanted_row(n, "pg_catalog.to_regclass(" + quoted_literal(lock.table) + ")", lock) + ")");
+      } else {
+        selects.push_back("select " + wanted_row(n, "oid", lock) + " from (" + dependents_query(lock) + ") dependents");
+      }
     }
-    const std::string found = fmt::format(kFound, fmt::join(values, ", "), shared_sql("partner keys"),
+    if (!values.empty()) selects.push_back(fmt::format("values {}", fmt::join(values, ", ")));
+    const std::string found = fmt::format(kFound, fmt::join(selects, " union all "), shared_sql("partner keys"),
                                           static_cast<int>(LockMode::kAccessExclusive));
     found_at.push_back(queries.size());
     queries.push_back({found + "select n, oid, mode, certain from found order by n, depth, oid"});

@@ -1,32 +1,74 @@
-// Which lock PostgreSQL takes for an action.
+// Which lock PostgreSQL takes on the relation that an action names. tests/migration/target/lock_oracle_test.cpp
+// compares this with pg_locks.
 #include "migration/rules/linter.h"
 
 namespace syzygy {
+namespace {
 
+bool is_lockable(ObjectKind kind) {
+  return kind == ObjectKind::kTable || kind == ObjectKind::kView || kind == ObjectKind::kMaterializedView ||
+         kind == ObjectKind::kSequence;
+}
+
+bool is_part_of_table(ObjectKind kind) {
+  return kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy || kind == ObjectKind::kRule;
+}
+
+LockMode exclusive_if(bool condition) { return condition ? LockMode::kAccessExclusive : LockMode::kNone; }
+
+LockMode unless_concurrent(const Action& action, LockMode mode) {
+  return action.concurrently ? LockMode::kShareUpdateExclusive : mode;
+}
+
+LockMode lock_of_definition(const Action& action) {
+  const ObjectKind kind = action.object.kind;
+  if (kind == ObjectKind::kIndex) return unless_concurrent(action, LockMode::kShare);
+  if (kind == ObjectKind::kTrigger) return LockMode::kShareRowExclusive;
+  return exclusive_if(is_part_of_table(kind) || (kind == ObjectKind::kView && action.kind == ActionKind::kReplace));
+}
+
+LockMode lock_of_other_change(const Action& action) {
+  using enum ActionDetail;
+  const ActionDetail detail = action.detail;
+  if (action.object.kind == ObjectKind::kView) return LockMode::kAccessExclusive;
+  return exclusive_if(is_lockable(action.object.kind) &&
+                      (action.identity || detail == kSetTablespace || detail == kSetLogged || detail == kSetUnlogged ||
+                       detail == kSetAccessMethod || detail == kReplicaIdentity || detail == kChangeOwner ||
+                       detail == kSetStorage || detail == kSetCompression || detail == kAlterConstraint));
+}
+
+LockMode lock_of_maintenance(const Action& action) {
+  if (action.detail == ActionDetail::kRefresh && action.concurrently) return LockMode::kExclusive;
+  return exclusive_if(action.detail != ActionDetail::kNone);
+}
+
+LockMode requested_lock(const Action& action) {
+  for (const LockMode mode :
+       {LockMode::kShare, LockMode::kShareRowExclusive, LockMode::kExclusive, LockMode::kAccessExclusive}) {
+    if (action.detail == ActionDetail::kLock && action.new_name == to_string(mode)) return mode;
+  }
+  return LockMode::kNone;
+}
+
+}  // namespace
+
+// Every kind is listed, so that a new one must be judged.
 LockMode lock_of(const Action& action, int server) {
   const ObjectKind kind = action.object.kind;
-  const bool table = kind == ObjectKind::kTable || kind == ObjectKind::kMaterializedView;
   switch (action.kind) {
     case ActionKind::kCreate:
     case ActionKind::kReplace:
-      if (kind == ObjectKind::kIndex) return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
-      if (kind == ObjectKind::kTrigger) return LockMode::kShareRowExclusive;
-      if (kind == ObjectKind::kPolicy || kind == ObjectKind::kRule) return LockMode::kAccessExclusive;
-      return LockMode::kNone;
+      return lock_of_definition(action);
     case ActionKind::kDrop:
-      if (action.concurrently) return LockMode::kShareUpdateExclusive;
-      return table || kind == ObjectKind::kIndex || kind == ObjectKind::kTrigger || kind == ObjectKind::kPolicy ||
-                     kind == ObjectKind::kRule
-                 ? LockMode::kAccessExclusive
-                 : LockMode::kNone;
+      return unless_concurrent(action,
+                               exclusive_if(is_lockable(kind) || is_part_of_table(kind) || kind == ObjectKind::kIndex));
     case ActionKind::kRename:
-      return table ? LockMode::kAccessExclusive : LockMode::kNone;
+      return exclusive_if(is_lockable(kind) || is_part_of_table(kind));
     case ActionKind::kAddConstraint:
-      if (!table) return LockMode::kNone;
-      return action.constraint == ConstraintKind::kForeignKey ? LockMode::kShareRowExclusive
-                                                              : LockMode::kAccessExclusive;
+      if (action.constraint == ConstraintKind::kForeignKey) return LockMode::kShareRowExclusive;
+      return exclusive_if(is_lockable(kind));
     case ActionKind::kValidateConstraint:
-      return table ? LockMode::kShareUpdateExclusive : LockMode::kNone;
+      return is_lockable(kind) ? LockMode::kShareUpdateExclusive : LockMode::kNone;
     case ActionKind::kSetSchema:
     case ActionKind::kAddColumn:
     case ActionKind::kDropColumn:
@@ -36,40 +78,41 @@ LockMode lock_of(const Action& action, int server) {
     case ActionKind::kSetDefault:
     case ActionKind::kDropDefault:
     case ActionKind::kDropConstraint:
-      return table ? LockMode::kAccessExclusive : LockMode::kNone;
+      return exclusive_if(is_lockable(kind));
     case ActionKind::kAttachPartition:
+      if (action.detail == ActionDetail::kInherit) return LockMode::kAccessExclusive;
       return server >= 12 ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
     case ActionKind::kDetachPartition:
-      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kAccessExclusive;
+      return unless_concurrent(action, LockMode::kAccessExclusive);
     case ActionKind::kTruncate:
       return LockMode::kAccessExclusive;
     case ActionKind::kOpaque:  // a rule or a policy; triggers that are turned off or on
       if (!action.on.name.empty()) return LockMode::kAccessExclusive;
-      return table ? LockMode::kShareRowExclusive : LockMode::kNone;
+      return is_lockable(kind) ? LockMode::kShareRowExclusive : LockMode::kNone;
     case ActionKind::kGrant:
     case ActionKind::kRestrict:
-      return action.object.name.empty() ? LockMode::kNone : LockMode::kAccessExclusive;
+      return exclusive_if(!action.object.name.empty());
     case ActionKind::kReindex:
-      return action.concurrently ? LockMode::kShareUpdateExclusive : LockMode::kShare;
+      return unless_concurrent(action, LockMode::kShare);
     case ActionKind::kMaintenance:
-      return action.detail == ActionDetail::kNone || action.concurrently ? LockMode::kNone : LockMode::kAccessExclusive;
+      return lock_of_maintenance(action);
     case ActionKind::kAlterOther:
-      return table && (action.detail == ActionDetail::kSetTablespace || action.detail == ActionDetail::kSetLogged ||
-                       action.detail == ActionDetail::kSetUnlogged || action.detail == ActionDetail::kSetAccessMethod ||
-                       action.detail == ActionDetail::kReplicaIdentity || action.detail == ActionDetail::kChangeOwner ||
-                       action.detail == ActionDetail::kSetStorage || action.detail == ActionDetail::kSetCompression ||
-                       action.detail == ActionDetail::kAlterConstraint)
-                 ? LockMode::kAccessExclusive
-                 : LockMode::kNone;
+      return lock_of_other_change(action);
     case ActionKind::kSession:
-      for (const LockMode mode :
-           {LockMode::kShare, LockMode::kShareRowExclusive, LockMode::kExclusive, LockMode::kAccessExclusive}) {
-        if (action.detail == ActionDetail::kLock && action.new_name == to_string(mode)) return mode;
-      }
-      return LockMode::kNone;
-    default:
-      return LockMode::kNone;
+      return requested_lock(action);
+    case ActionKind::kAddEnumValue:
+    case ActionKind::kInsert:
+    case ActionKind::kUpdate:
+    case ActionKind::kDelete:
+    case ActionKind::kSelect:
+    case ActionKind::kBegin:
+    case ActionKind::kCommit:
+    case ActionKind::kRollback:
+    case ActionKind::kSavepoint:
+    case ActionKind::kUnknown:
+      break;
   }
+  return LockMode::kNone;
 }
 
 }  // namespace syzygy

@@ -271,6 +271,11 @@ void read_comment(const JsonValue& node, Analysis& analysis) {
   analysis.actions.push_back(std::move(action));
 }
 
+void read_alter_sequence(const JsonValue& node, Analysis& analysis) {
+  analysis.actions.push_back(act(ActionKind::kAlterOther));
+  analysis.actions.back().other = relation(child(node, "sequence"), ObjectKind::kSequence);
+}
+
 void read_rule(const JsonValue& node, Analysis& analysis) {
   Action action = act(ActionKind::kOpaque, {ObjectKind::kRule, "", text(node, "rulename")}, ActionDetail::kAddsRule);
   action.on = relation(child(node, "relation"));
@@ -322,7 +327,7 @@ Family definitions() {
       {"DropUserMappingStmt", plain<A::kDrop, O::kOther>},
       {"CreateEventTrigStmt", read_event_trigger},
       {"AlterEventTrigStmt", read_event_trigger},
-      {"AlterSeqStmt", plain<A::kAlterOther>},
+      {"AlterSeqStmt", read_alter_sequence},
       {"AlterFunctionStmt", read_alter_function},
       {"AlterExtensionStmt", plain<A::kAlterOther>},
       {"AlterExtensionContentsStmt", plain<A::kAlterOther>},

@@ -50,8 +50,8 @@ Action alter_command(const ObjectName& object, const JsonValue& command, Analysi
     if (sets) action.default_kind = default_kind(definition);
     return action;
   }
-  if (type == "AT_AddIdentity") {
-    Action action = named(ActionKind::kSetDefault);
+  if (type == "AT_AddIdentity" || type == "AT_SetIdentity") {
+    Action action = named(type == "AT_AddIdentity" ? ActionKind::kSetDefault : ActionKind::kAlterOther);
     action.identity = true;
     return action;
   }

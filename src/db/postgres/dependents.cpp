@@ -1,0 +1,53 @@
+#include "db/postgres/dependents.h"
+
+#include <fmt/format.h>
+
+#include <string_view>
+
+#include "db/quote.h"
+
+namespace syzygy::migration {
+namespace {
+
+// A view depends on nothing itself, but owns a rule that does. A trigger, default, constraint, policy or index belongs
+// to its table by an automatic dependency.
+constexpr std::string_view kDependents = R"(with recursive affected (class, id, part) as ({}
+  union select more.* from affected a cross join lateral (
+    select classid, objid, objsubid from pg_catalog.pg_depend
+      where refclassid = a.class and refobjid = a.id and a.part in (0, refobjsubid)
+    union all select refclassid, refobjid, 0 from pg_catalog.pg_depend
+      where classid = a.class and objid = a.id and deptype = 'i') more)
+select oid from pg_catalog.pg_class where relkind in ('r', 'p', 'v', 'm', 'f', 'S') and oid in (
+  select id from affected where class = pg_class.tableoid
+  union select refobjid from affected join pg_catalog.pg_depend on classid = class and objid = id
+    where deptype = 'a' and refclassid = pg_class.tableoid))";
+
+// Selects the class, OID and column number of the object. A function stands for all of its name.
+std::string object_query(const TableLock& lock) {
+  const std::string name = quoted_literal(lock.table);
+  const auto from = [](std::string_view catalog, const std::string& condition) {
+    return fmt::format("select tableoid, oid, 0 from pg_catalog.{} where {}", catalog, condition);
+  };
+  const std::string last_part = fmt::format(
+      "(select part from pg_catalog.unnest(pg_catalog.parse_ident({})) with ordinality p (part, n) "
+      "order by n desc limit 1)::name",
+      name);
+  const ObjectKind kind = lock.dependents_of;
+  if (kind == ObjectKind::kFunction) return from("pg_proc", "proname = " + last_part);
+  if (kind == ObjectKind::kSchema) return from("pg_namespace", "nspname = " + last_part);
+  if (kind == ObjectKind::kExtension) return from("pg_extension", "extname = " + last_part);
+  if (kind == ObjectKind::kType || kind == ObjectKind::kDomain) {
+    return from("pg_type", "oid = pg_catalog.to_regtype(" + name + ")");
+  }
+  if (lock.part.empty()) return from("pg_class", "oid = pg_catalog.to_regclass(" + name + ")");
+  return fmt::format(
+      "select 'pg_catalog.pg_class'::pg_catalog.regclass::pg_catalog.oid, attrelid, attnum::int "
+      "from pg_catalog.pg_attribute where attrelid = pg_catalog.to_regclass({}) and attname = {}",
+      name, quoted_literal(lock.part));
+}
+
+}  // namespace
+
+std::string dependents_query(const TableLock& lock) { return fmt::format(kDependents, object_query(lock)); }
+
+}  // namespace syzygy::migration
