@@ -56,6 +56,18 @@ TEST(Cleanups, RunInBatchesIfTheValueComesFromTheRow) {
               Not(HasSubstr("COMMIT;")));
 }
 
+TEST(ForeignKeys, AreNeverDroppedAStageBeforeTheirReplacement) {
+  const std::string key = "CONSTRAINT parent FOREIGN KEY (up) REFERENCES p ON DELETE CASCADE";
+  const std::vector<std::string> files =
+      files_of("CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE t (id int, up int, " + key + ")",
+               "ALTER TABLE t DROP CONSTRAINT parent, ADD n int, ADD " + key +
+                   "; UPDATE t SET n = 9; ALTER TABLE t ALTER n SET NOT NULL");
+  for (const std::string& file : files) {
+    if (file.starts_with("SPLIT_")) continue;
+    EXPECT_EQ(file.contains("DROP CONSTRAINT parent"), file.contains("ADD CONSTRAINT parent")) << file;
+  }
+}
+
 TEST(Conversions, MayDependOnlyOnTheRow) {
   const Schema schema = schema_after(
       "CREATE DOMAIN moment AS timestamptz; CREATE FUNCTION steady(int) RETURNS int IMMUTABLE RETURN 1;"

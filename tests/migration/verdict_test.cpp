@@ -32,6 +32,7 @@ CREATE TABLE teams (id int PRIMARY KEY, name text);
 CREATE TABLE users (id serial PRIMARY KEY, email varchar(80) NOT NULL UNIQUE, fax text, age int, visits bigint,
   score numeric(10,2), level int NOT NULL DEFAULT 1, settings json, feeling mood, team int REFERENCES teams,
   CONSTRAINT adult CHECK (age > 17));
+CREATE TABLE badges (team int REFERENCES teams ON DELETE CASCADE);
 CREATE INDEX users_fax ON users (fax);
 CREATE VIEW names AS SELECT id, name FROM teams;
 CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1';
@@ -75,6 +76,10 @@ TEST(Verdict, OrdinaryMigrationsShip) {
            "fax SET NOT NULL",
            "DELETE FROM users WHERE fax IS NULL OR users.age IS NULL; ALTER TABLE users ALTER fax SET NOT NULL, ALTER "
            "age SET NOT NULL",
+           "ALTER TABLE badges DROP CONSTRAINT badges_team_fkey; ALTER TABLE badges DROP team",
+           "ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
+           "REFERENCES teams ON DELETE CASCADE",
+           "ALTER TABLE users ALTER score TYPE numeric(8,2)",
            "ALTER TABLE users DROP fax, DROP level, DROP team",
            "ALTER TABLE users ALTER level DROP DEFAULT; ALTER TABLE users DROP level",
            "ALTER TABLE users DROP email; DROP TABLE users",
@@ -128,6 +133,12 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users ALTER age TYPE numeric", "change-type"},
       {"ALTER TABLE users ALTER settings TYPE jsonb", "change-type"},
       {"ALTER TABLE users ALTER score TYPE numeric(8,6)", "late-type-change"},
+      {"ALTER TABLE users ALTER score TYPE numeric(8,1)", "late-type-change"},
+      {"ALTER TABLE users ALTER email TYPE varchar(4) USING email::varchar(4)", "late-type-change"},
+      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "changed-key-action"},
+      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
+       "REFERENCES teams ON DELETE SET NULL",
+       "changed-key-action"},
       {"ALTER TABLE users DROP age; ALTER TABLE users RENAME visits TO age", "late-swap"},
       {"ALTER TABLE users DROP CONSTRAINT users_email_key", "late-unique-drop"},
       {"ALTER TABLE created_elsewhere DROP note", "drop-not-null-column"},

@@ -149,7 +149,9 @@ void keep_drops_with_replacements(std::vector<Piece>& pieces) {
     drop->delayed = true;
     if (!drop->neutral && drop->stage == Stage::kPostDeploy && add->principal) add->stage = Stage::kPostDeploy;
     if (!drop->neutral || add->neutral) continue;
-    const bool needed_before = std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
+    // Without its foreign key, a table would miss the key's actions, and collect rows that the new key rejects.
+    const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, &Action::constraint) > 0;
+    const bool needed_before = !is_key && std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
       return !piece.neutral && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
     });
     drop->stage = needed_before ? Stage::kPreDeploy : add->stage;

@@ -31,7 +31,7 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(files.contains(migration.up.path));
-  const VerdictOptions judged{.dialect = options.dialect, .stages = options.stages, .catalogue = options.catalogue};
+  const VerdictOptions judged{.dialect = options.dialect, .stages = options.stages};
   SplitVerdict verdict;
   for (const Objection& objection : judge_release(directory, pending, judged).objections) {
     if (options.organize || objection.staged_by_author) {

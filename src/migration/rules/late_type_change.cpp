@@ -1,15 +1,39 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/type_family.h"
+#include "migration/schema/names.h"
+#include "migration/sql/lexer.h"
 
 namespace syzygy {
 namespace {
+
+// Whether the narrower type only rejects values. A smaller scale or precision rounds them, and an explicit cast
+// truncates.
+bool keeps_values(const Subject& subject, std::string_view narrow, std::string_view wide) {
+  const auto modifier = [](std::string_view type, char after) {
+    const std::size_t begin = type.find(after);
+    return begin == std::string_view::npos ? std::string_view() : type.substr(begin);
+  };
+  const std::string name = type_named(narrow).name;
+  if (name == "numeric")
+    return modifier(narrow, '(').empty() == modifier(wide, '(').empty() && modifier(narrow, ',') == modifier(wide, ',');
+  if (name.starts_with("time") || name.starts_with("interval")) return narrow == wide;
+  if (modifier(narrow, '(').empty()) return true;
+  Lexer lexer(subject.dialect, subject.statement().text);
+  while (const auto token = lexer.next_visible()) {
+    if (token->is("USING")) return false;
+  }
+  return true;
+}
 
 void check_late_type_change(const Action& action, const Subject& subject, Report& report) {
   if (action.kind != ActionKind::kAlterColumnType || action.object.kind != ObjectKind::kTable) return;
   if (subject.schema.use_of_column(action.object, action.part) == Use::kNew) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
-  if (column != nullptr && !action.converts && is_wider_in_family(subject.schema, action.type, column->type)) return;
+  if (column != nullptr && !action.converts && is_wider_in_family(subject.schema, action.type, column->type) &&
+      keeps_values(subject, subject.schema.stored_as(action.type), subject.schema.stored_as(column->type))) {
+    return;
+  }
   report.add("changes the type of " + part_of(action) + (column != nullptr ? " from " + column->type : "") + " to " +
              action.type + " after the deployment: until then, new code reads and writes the old type" +
              (action.converts ? ", and USING converts what it has written" : ""));
@@ -24,8 +48,9 @@ const Rule kLateTypeChange{
     .severity = Severity::kWarning,
     .when = When::kAfterDeployment,
     .triggers =
-        "ALTER COLUMN ... TYPE after the deployment, unless it only narrows the type within its family, without a "
-        "USING that computes new values.",
+        "ALTER COLUMN ... TYPE after the deployment, unless it only narrows the type within its family, without "
+        "rounding "
+        "and without a USING that computes or truncates values.",
     .why =
         "Until the migration runs, the old type rejects or rounds the values of new code and lacks the operators of "
         "the new type. USING then converts those values as if old code had written them.",

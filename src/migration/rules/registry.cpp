@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::array kAll = {&kAddNotNullColumn,
                              &kChangeType,
+                             &kChangedKeyAction,
                              &kDefaultDroppedAtOnce,
                              &kDomainConstraint,
                              &kDropColumn,

@@ -77,6 +77,9 @@ constexpr auto kHazards = std::to_array<Hazard>({
     {.rule = &kLateCheckDrop,
      .question = "Does new code work while it is still enforced?",
      .instead = "first replace it with a CHECK that accepts the values of both releases"},
+    {.rule = &kChangedKeyAction,
+     .question = "Do both releases work with either action?",
+     .instead = "first release code that changes the referring rows itself before it deletes"},
     {.rule = &kBroadCleanup, .question = "May it change what new code writes?", .instead = kNarrowCleanup},
     {.rule = &kStaleFill, .question = "May those writes be missed?", .split_flags = ""},
     {.rule = &kStaleCopy,
@@ -197,7 +200,6 @@ LintOptions hazards_only(const VerdictOptions& options) {
   LintOptions lint_options;
   lint_options.dialect = options.dialect;
   lint_options.stages = options.stages;
-  lint_options.catalogue = options.catalogue;
   lint_options.quit = options.quit;
   lint_options.one_plan = true;
   lint_options.assume_required = true;

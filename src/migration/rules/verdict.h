@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "migration/schema/schema.h"
 #include "migration/source/source.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
@@ -50,8 +49,7 @@ struct ReleaseVerdict {
 struct VerdictOptions {
   Dialect dialect = Dialect::kPostgres;
   StageRules stages = {};
-  const Schema* catalogue = nullptr;  // the database before the release; nullptr: as the other migrations leave it
-  std::stop_token quit = {};          // once it is requested, the verdict is incomplete
+  std::stop_token quit = {};  // once it is requested, the verdict is incomplete
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.

@@ -634,7 +634,8 @@ void Schema::alter_table(const Action& action) {
                             .cascade = action.cascade,
                             .deferrable = action.deferrable,
                             .check = action.check,
-                            .since = migration_};
+                            .since = migration_,
+                            .on_delete = action.on_delete};
       if (const KnownIndex* taken =
               action.using_index.empty() ? nullptr : index({ObjectKind::kIndex, object.schema, action.using_index})) {
         added.columns = taken->columns;

@@ -40,8 +40,9 @@ struct KnownConstraint {
   bool null_passes = false;
   bool cascade = false;  // a foreign key with a referential action
   bool deferrable = false;
-  std::string check = {};  // its condition, for implies()
-  std::size_t since = 0;   // the migration that added it
+  std::string check = {};      // its condition, for implies()
+  std::size_t since = 0;       // the migration that added it
+  std::string on_delete = {};  // as in Action
 };
 
 struct KnownIndex {

@@ -229,6 +229,7 @@ struct Action {
   ActionDetail detail = ActionDetail::kNone;
   std::string detail_text;  // quoted by describe_detail(); never compared
   std::string setting;      // kSession: the parameter that is set ("lock_timeout"); its value is in new_name
+  std::string on_delete;    // of a foreign key: CASCADE, SET NULL or SET DEFAULT; empty if it only rejects
 
   friend bool operator==(const Action&, const Action&) = default;
 };

@@ -56,10 +56,10 @@ def generate_case(seed: int, number: int) -> Case:
     if rng.random() < 0.4:
         # The author's CASCADE may reach anything on the table, so later changes of that table wait for it.
         same_table = rng.random() < 0.6 and "positional_function" not in table.features and "CASCADE" not in change.sql
+        # While a view may stand for the table's new name, that name cannot take a column.
+        same_table = same_table and not change.new_table_name
         prelude += [] if same_table else [f"CREATE TABLE {UNRELATED} (id int)"]
-        next_release = (
-            f"ALTER TABLE {table.beside(change.new_table_name or table.name) if same_table else UNRELATED} ADD COLUMN motto text;\n"
-        )
+        next_release = f"ALTER TABLE {table.beside(table.name) if same_table else UNRELATED} ADD COLUMN motto text;\n"
     return Case(
         seed,
         number,

@@ -166,7 +166,7 @@ TYPES = (
         (_session("timestamp"), _session("date"), _using("timestamp", "{c} AT TIME ZONE 'UTC'"), _cast("timestamptz(0)")),
     ),
     DataType("date", _quoted("2024-02-29", "2001-03-04"), (_cast("timestamp"), _session("timestamptz"), _session("text"))),
-    DataType("interval", _quoted("1 day", "24 hours", "-1 mon 2 days"), (_session("text"), _using("bigint", "extract(epoch FROM {c})"))),
+    DataType("interval", _quoted("1 day", "24 hours", "-1 mon +2 days"), (_session("text"), _using("bigint", "extract(epoch FROM {c})"))),
     DataType("uuid", _quoted(*(f"00000000-0000-4000-8000-00000000000{n}" for n in "1a")), (_cast("text"), _narrow("varchar(32)"))),
     DataType("bytea", _quoted("\\x00ff", "abc"), (_using("text", "encode({c}, 'hex')"), _session("text")), toastable=True),
     DataType("point", _quoted("(1,2)", "(0.5,0)"), (_using("double precision", "{c}[0]"),), indexable=False),

@@ -1,6 +1,6 @@
 """Every difference that the oracle tolerates, with its source in the contract. Anything else is a violation.
 
-The applications prepare no statements and join no tables, so they meet neither a stale plan nor a name that becomes ambiguous.
+The applications prepare no statements and join no tables, so only a trigger can meet a stale plan, and no name becomes ambiguous.
 """
 
 from collections.abc import Collection
@@ -14,7 +14,7 @@ from .compare import Tolerance
 from .pipeline import Release
 from .schemas import Schema
 
-_FOREIGN_KEY_VIOLATION = "23503"
+_FOREIGN_KEY_VIOLATION, _DATATYPE_MISMATCH = "23503", "42804"
 KEY_MISSING = ("42P10", "42704", "42803")  # for ON CONFLICT with columns, with a name, and for GROUP BY
 _NULL_REJECTED = ("23502", "23514")  # by NOT NULL, or by the CHECK that precedes it
 
@@ -38,8 +38,12 @@ def tolerance_of_old_code(change: Change, release: Release) -> Tolerance:
 
 
 def tolerance_of_new_code(change: Change, release: Release) -> Tolerance:
-    """A NOT NULL that is not yet enforced: new code may read a NULL that the constraint's cleanup has yet to replace."""
-    return replace(final_tolerance(change, release), still_null=frozenset(edit.cleaned for edit in change.edits if edit.cleaned))
+    """A NOT NULL that is not yet enforced: new code may read a NULL that the constraint's cleanup has yet to replace, or a
+    column that is generated from it."""
+    cleaned = [change.table.column(edit.cleaned) for edit in change.edits if edit.cleaned]
+    derived = {column.name for column in change.table.columns if any(f"({source.sql} IS NULL)" in column.generated for source in cleaned)}
+    tolerance = final_tolerance(change, release)
+    return replace(tolerance, still_null=frozenset(column.name for column in cleaned), ignored=tolerance.ignored | derived)
 
 
 def always_named(change: Change, release: Release, is_new: bool) -> list[str]:
@@ -75,6 +79,11 @@ def _without_changed_shape(change: Change, actions: set[Action]) -> set[Action]:
 def may_reject(statement: Statement) -> bool:
     """The shape of SELECT *: a write of columns that the application does not know may fail, but must not be lost."""
     return statement.action is Action.ECHO and statement.on_subject != statement.on_reference
+
+
+def has_stale_plan(error: psycopg.Error) -> bool:
+    """Prepared statements that must be prepared again: a session keeps those of a PL/pgSQL trigger, whatever happens to the column."""
+    return error.sqlstate == _DATATYPE_MISMATCH and "when preparing the plan" in (error.diag.message_primary or "")
 
 
 def protects_new_reference(error: psycopg.Error, old: Schema, new_code_wrote: Collection[str]) -> bool:

@@ -281,6 +281,9 @@ Action added_constraint(const ObjectName& object, const JsonValue& constraint) {
   if (action.constraint == ConstraintKind::kForeignKey) {
     action.other = relation(child(constraint, "pktable"));
     action.null_passes = view(constraint, "fk_matchtype") != "f";  // MATCH FULL requires all or none
+    const std::string_view deleted = view(constraint, "fk_del_action");
+    if (deleted == "c") action.on_delete = "CASCADE";
+    if (deleted == "n" || deleted == "d") action.on_delete = deleted == "n" ? "SET NULL" : "SET DEFAULT";
     for (const char* when : {"fk_del_action", "fk_upd_action"}) {
       const std::string_view does = view(constraint, when);
       action.cascade = action.cascade || (!does.empty() && does != "a" && does != "r");  // not NO ACTION, RESTRICT

@@ -1,0 +1,63 @@
+#include <algorithm>
+
+#include "migration/rules/messages.h"
+#include "migration/rules/rules.h"
+#include "migration/schema/names.h"
+
+namespace syzygy {
+namespace {
+
+// Whether the key's tables and columns remain, without a key that acts as it did.
+bool acts_differently(const Schema& after, const ObjectName& name, const KnownConstraint& dropped) {
+  const KnownTable* table = after.find_table(name);
+  if (table == nullptr || after.kind_of(name) != ObjectKind::kTable || !after.exists(dropped.other)) return false;
+  const auto is_gone = [&](const std::string& column) { return table->whole && table->column(column) == nullptr; };
+  if (std::ranges::any_of(dropped.columns, is_gone)) return false;
+  return std::ranges::none_of(table->constraints, [&](const auto& named) {
+    const KnownConstraint& key = named.second;
+    return key.columns == dropped.columns && same_object(key.other, dropped.other) &&
+           key.on_delete == dropped.on_delete;
+  });
+}
+
+void check_changed_key_action(const Action& action, const Subject& subject, Report& report) {
+  if (action.kind != ActionKind::kDropConstraint) return;
+  const KnownConstraint* dropped = subject.schema.constraint(action.object, action.part);
+  if (dropped == nullptr || dropped->on_delete.empty() || subject.schema.is_this_migration(dropped->since)) return;
+  report.add({.message = "ends ON DELETE " + dropped->on_delete + " of " + part_of(action, "constraint") +
+                         ": during the deployment, the deletes of one release get the action of the other",
+              .holds_after = [table = action.object, key = *dropped](const Schema& after) {
+                return acts_differently(after, table, key);
+              }});
+}
+
+constexpr std::string_view kCascadingKey =
+    "ALTER TABLE orders ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE CASCADE NOT "
+    "VALID";
+
+}  // namespace
+
+const Rule kChangedKeyAction{
+    .id = "changed-key-action",
+    .title = "A foreign key gets another ON DELETE action",
+    .group = HazardGroup::kBreaksOldCode,
+    .severity = Severity::kWarning,
+    .despite_stage = true,
+    .triggers =
+        "A foreign key with ON DELETE CASCADE, SET NULL or SET DEFAULT is dropped, its columns remain, and no key "
+        "with the same action replaces it.",
+    .why =
+        "Both releases meet the same key. Either old code leaves rows that it expects to go, or new code deletes rows "
+        "that it expects to stay.",
+    .safe = "First release code that changes the referring rows itself before it deletes. Then change the key.",
+    .fires = {{.sql = R"sql(ALTER TABLE orders DROP CONSTRAINT buyer,
+  ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE RESTRICT NOT VALID)sql",
+               .before = kCascadingKey,
+               .breaks = "DELETE FROM customers WHERE id = 1"}},
+    .silent = {{.sql = R"sql(ALTER TABLE orders DROP CONSTRAINT buyer,
+  ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE CASCADE NOT VALID)sql",
+                .before = kCascadingKey}},
+    .check = check_changed_key_action,
+};
+
+}  // namespace syzygy
