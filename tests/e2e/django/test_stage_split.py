@@ -1,5 +1,6 @@
 """How generated migrations are divided into stages: the order of operations and the dependencies between apps. No database is needed."""
 
+import copy
 import unittest
 from typing import Any, Dict, List, Tuple
 
@@ -40,7 +41,7 @@ def developed(*runs: List[ModelState]) -> Tuple[MigrationLoader, List[Staged]]:
         answers = {"ask_rename": True, "ask_rename_model": any("db_table" in one.options for one in models)}
         questioner = MigrationQuestioner(answers, specified_apps={"auth", "shop"})
         wanted = ProjectState({(one.app_label, one.name_lower): one for one in models})
-        detected = MigrationAutodetector(loader.project_state(), wanted.clone(), questioner).changes(loader.graph)
+        detected = MigrationAutodetector(loader.project_state(), copy.deepcopy(wanted), questioner).changes(loader.graph)
         result = split(detected, Inference(loader, connection), lambda _: f.NOT_PROVIDED)
         for one in result:
             one.migration.stage = one.stage
@@ -172,6 +173,13 @@ class SplitTest(unittest.TestCase):
         new = [model("shop.B", {"db_table": "shop_a"}), model("auth.User", added=key("shop.B", default=1))]
         stage, operations = staged(old, new)["auth"][0]
         self.assertEqual((stage, operations[:2]), (PRE, ["AlterField", "AddField"]))
+
+    def test_a_rename_follows_the_migrations_of_other_apps_that_use_the_old_name(self) -> None:
+        old = [model("auth.A"), model("shop.Order", a=key("auth.A"))]
+        new = [model("auth.B", {"db_table": "auth_a"}), model("shop.Order", a=key("auth.B"), note=f.TextField(null=True))]
+        loader, result = developed(old, new)
+        rename = next(one.migration for one in result if one.migration.app_label == "auth")
+        self.assertIn("shop", [app for app, _ in loader.graph.forwards_plan(("auth", rename.name))])
 
     def test_a_later_run_passes_the_post_deploy_migration_of_an_earlier_one(self) -> None:
         runs = [model("shop.A", a=f.TextField(null=True))], [model("shop.A")]

@@ -1,7 +1,7 @@
 """Corrects the order in which Django's autodetector puts the renaming of a model."""
 
 import copy
-from typing import Any, Dict, List, Set, Tuple
+from typing import Any, Dict, List, Tuple
 
 from django.db import migrations
 
@@ -13,11 +13,19 @@ def renames_first(changes: Changes) -> Changes:
 
     `changes` is not modified.
     """
-    new = {(app, migration.name) for app in changes for migration in changes[app]}
+    new = {(app, migration.name): migration for app in changes for migration in changes[app]}
     return {app: _of_app([copy.copy(migration) for migration in detected], new) for app, detected in changes.items()}
 
 
-def _of_app(detected: List[Any], new: Set[Tuple[str, str]]) -> List[Any]:
+def _existing_behind(migration: Any, new: Dict[Tuple[str, str], Any]) -> List[Any]:
+    """The existing migrations that it depends on, also through new ones. Those of other apps may refer to a model's old name."""
+    existing: List[Any] = []
+    for one in migration.dependencies:
+        existing += _existing_behind(new[one[0], one[1]], new) if tuple(one) in new else [one]
+    return list(dict.fromkeys(existing))
+
+
+def _of_app(detected: List[Any], new: Dict[Tuple[str, str], Any]) -> List[Any]:
     operations = [operation for migration in detected for operation in migration.operations]
     moved: List[Any] = []
     renaming: List[Any] = []
@@ -33,11 +41,10 @@ def _of_app(detected: List[Any], new: Set[Tuple[str, str]]) -> List[Any]:
     for migration in detected:
         migration.operations = [one for one in migration.operations if one not in moved]
     first = detected[0]
-    existing = [one for one in first.dependencies if tuple(one) not in new]
-    if existing == first.dependencies:
+    if not any(tuple(one) in new for one in first.dependencies):
         first.operations = [*renaming, *first.operations]
         return detected
     own = migrations.Migration(f"{first.name}_renames", first.app_label)
-    own.operations, own.dependencies = renaming, existing
+    own.operations, own.dependencies = renaming, _existing_behind(first, new)
     first.dependencies = [*first.dependencies, (own.app_label, own.name)]
     return [own, *detected]
