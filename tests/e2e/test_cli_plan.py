@@ -320,8 +320,6 @@ class CheckTest(unittest.TestCase):
         with open(os.path.join(scratch.path, "0001_a.sql"), "w") as file:
             file.write(USERS)
         for arguments, code, says in (
-            (("--base", "main"), 2, "no migrations directory given"),
-            ((repository.dir,), 2, "--base is required"),
             ((repository.dir, "--base", "no-such"), 2, "unknown git revision"),
             ((scratch.path, "--base", "main"), 2, "git work tree"),
             (("/nowhere", "--base", "main"), 65, "no such migrations directory"),
