@@ -455,13 +455,18 @@ std::optional<Happening> Session::Impl::follow(const View& view, const moves::Fi
   }
 }
 
-std::optional<Happening> Session::Impl::follow(const View& view, const moves::Rejoin&) {
+std::optional<Happening> Session::Impl::follow(const View& view, const moves::Rejoin& rejoin) {
+  constexpr Duration kClockSkew{250};
   if (phase_ != Phase::kMember) return std::nullopt;
   RoundId round;
   {
     const std::lock_guard lock(mutex_);
     round = self_.round;
   }
+  // The daemon expires the round at this process's deadline, by its own clock. Only the view from before that tells
+  // what the process waited for.
+  const bool timed_out = rejoin.why == moves::Rejoin::Why::kExpired && plus(BootClock::now(), kClockSkew) >= deadline_;
+  if (timed_out && is_gathering(decided_.get(), round)) return deadline_reached(decided_);
   if (auto prefix = options_.accepts_prefix ? offered_prefix(*view, round) : std::nullopt) {
     change_prefix(std::move(prefix));
   } else if (const v1::Round* ended = find_round(*view, round); ended != nullptr && stopped_between_steps(*ended)) {

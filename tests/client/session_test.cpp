@@ -754,6 +754,23 @@ TEST_F(SessionTest, ItsDeadlineLeavesAndSaysWhatItWaitedFor) {
   EXPECT_EQ(daemon.leaves.size(), 1u);
 }
 
+TEST_F(SessionTest, ARoundThatExpiresAtItsDeadlineStillSaysWhatItWaitedFor) {
+  auto mine = options();
+  mine.timeout = milliseconds(2'000) * slowness();
+  Session session(client_of(quick_client({daemon.endpoint()})), mine);
+  await<Changed>(session);
+  daemon.move([](auto& t) { t.mutable_rounds(0)->mutable_gate()->set_shut(true); });
+  await_round(session, [](const v1::Round& round) { return round.gate().shut(); });
+  session.next(BootClock::now());
+  daemon.move([](auto& t) { t.mutable_rounds(0)->set_state(v1::ROUND_STATE_EXPIRED); });
+  std::this_thread::sleep_for(session.deadline() - BootClock::now());  // the process is not scheduled until then
+
+  const auto over = await<DeadlineReached>(session);
+  EXPECT_EQ(over.waits_for, WaitsFor::kGate);
+  EXPECT_EQ(over.round, RoundId("r1"));
+  EXPECT_EQ(daemon.count(daemon.joins), 1u);
+}
+
 TEST_F(SessionTest, ItsDeadlineStrikesAlthoughTheDaemonIsGone) {
   auto mine = options();
   mine.timeout = milliseconds(2'000) * slowness();
