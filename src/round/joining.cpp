@@ -384,8 +384,10 @@ bool votes_apart(const Record& record, const Round& round, const Join& join) {
     return member.standing != Standing::kLive || member.vote_until != Instant{} ||
            (ballot != record.ballots.end() && std::ranges::count(ballot->second.casters, member.incarnation) > 0);
   };
+  // A round that is past its election needs no further party, whatever became of its members' votes.
+  const bool can_do_without = round.state != State::kGathering || std::ranges::all_of(round.members, is_vote);
   return join.vote_for.count() > 0 && join.quorum && takes_ballots(round.plan) && disagrees(record, round, join) &&
-         std::ranges::all_of(round.members, is_vote) && !PLANTED(quorum_cannot_change);
+         can_do_without && !PLANTED(quorum_cannot_change);
 }
 
 // Finds the round that a join with a plan belongs to, or the outcome that answers it.

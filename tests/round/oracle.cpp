@@ -701,9 +701,11 @@ std::optional<Reply> Oracle::disagree(const Game& game, const Join& join) const 
   return std::nullopt;
 }
 
-// "The exception is a vote that disagrees with a round that takes ballots and whose live members all vote."
+// "The exception is a vote that disagrees with a round that takes ballots, and that is past its election or whose
+// live members all vote."
 bool Oracle::votes_apart(const Game& game, const Join& join) const {
   for (const Seat& seat : game.seats) {
+    if (game.state != State::kGathering) break;
     const bool cast_it = votes_.contains(seat.party) && std::ranges::count(votes_.at(seat.party).casters, seat.who) > 0;
     if (seat.standing == Standing::kLive && seat.vote_until == Instant{} && !cast_it) return false;
   }
