@@ -10,6 +10,10 @@ void Clients::accept_grant(Process& process, const round::Round& round) {
   on_elected(world_.application.changes_of(round.plan));
 }
 
+bool Clients::any_applying() const {
+  return std::ranges::count(active_, Process::Phase::kApplying, &Process::phase) > 0;
+}
+
 bool Clients::is_lost(Process& process) {
   if (!world_.strikes(world_.shape.lost_applier_rate)) return false;
   world_.trace([&] { return name_of(process) + " is killed"; });

@@ -42,6 +42,7 @@ class Clients {
   void note_withdrawal(std::size_t region);
   // Lets the processes react to the record until none has anything to do. Returns the current post-deploy calls.
   std::vector<Caller> react();
+  [[nodiscard]] bool any_applying() const;
 
   // Called when a process learns that it is elected to run these changes.
   std::function<void(const Changes&)> on_elected;

@@ -174,8 +174,16 @@ void Instances::retry_held_back() {
   });
 }
 
-// The daemon buffers heartbeats, and writes them with one report.
+bool Instances::is_heard(const Instance& instance) const {
+  const round::Presence* known = world_.record().gate.presences.find(instance.name);
+  return is_reporting(instance) && known != nullptr && !known->silent;
+}
+
+// The daemon buffers the heartbeats of instances whose lease is valid, and writes them with one report.
 void Instances::heartbeat() {
+  for (Instance* instance : where([&](const Instance& one) { return is_reporting(one) && !is_heard(one); })) {
+    report(*instance);
+  }
   std::vector<Instance*> accepted = where([&](const Instance& one) { return is_reporting(one); });
   if (!accepted.empty()) {
     Instance& last = *accepted.back();

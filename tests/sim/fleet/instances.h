@@ -39,6 +39,8 @@ class Instances {
     return instance.state != Instance::State::kEnded && !instance.partitioned && !instance.backing_off &&
            !rejected_[instance.region];
   }
+  // False also after an outage longer than the lease, until its next report.
+  [[nodiscard]] bool is_heard(const Instance& instance) const;
   [[nodiscard]] bool any_rejected() const { return rejected_.any(); }
 
  private:

@@ -75,10 +75,30 @@ void Operator::run_first_advice(const api::NextCommand& advice) {
   world_.count(Count::kFirstAdvice);
   if (begins_with(advice, {"presence", "--target"})) return;         // it only lists
   if (begins_with(advice, {"presence", "gate", "--pause"})) return;  // only for an incident
+  if (begins_with(advice, {"resolve"})) return resolve();
   if (begins_with(advice, {"target", "excuse"}) && advice.arguments.at(5) == "2h") {
     if (const auto region = region_named(advice.arguments.at(3))) return excuse(*region, 2h);
   }
   run_gate_advice(advice);
+}
+
+// The advice says to check first that the lost run has ended, and how.
+void Operator::resolve() {
+  if (clients_.any_applying()) return;
+  const round::Round& unknown = *round::holder(world_.record());
+  const auto is_done = [&](const Change& change) { return world_.application.is_done(change); };
+  const bool complete = std::ranges::all_of(world_.application.changes_of(unknown.plan), is_done);
+  round::ResolveBegin begin{
+      {IncarnationId{world_.fresh_id("o")}, 1}, unknown.id, world_.record().revision, "operator", "simulated"};
+  round::ResolveFinish finish;
+  finish.request = {begin.request.incarnation, 2};
+  finish.round = begin.round;
+  finish.verdict = complete ? round::State::kSucceeded : round::State::kFailed;
+  finish.attest_stopped = finish.claimed = true;
+  finish.token = world_.call(std::move(begin)).token;
+  if (const round::Reply reply = world_.call(std::move(finish)); reply.error) {
+    world_.fail(Property::kAdvice, "resolve is refused: " + reply.error->message);
+  }
 }
 
 void Operator::run_gate_advice(const api::NextCommand& advice) {
@@ -110,7 +130,7 @@ void Operator::consider(const api::NextCommand& advice, const api::Cause& cause)
 }
 
 void Operator::confirm_gone(std::size_t region, const api::NextCommand& advice) {
-  const auto runs_unheard = [&](const Instance& one) { return one.region == region && !instances_.is_reporting(one); };
+  const auto runs_unheard = [&](const Instance& one) { return one.region == region && !instances_.is_heard(one); };
   if (!instances_.where(runs_unheard).empty()) return;
   run_gate_advice(advice);
   world_.count(Count::kConfirmedGone);

@@ -5,14 +5,15 @@
 #pragma once
 
 #include "api/cause.h"
+#include "tests/sim/fleet/clients.h"
 #include "tests/sim/fleet/instances.h"
 
 namespace syzygy::fleet {
 
 class Operator {
  public:
-  Operator(World& world, Facts& facts, Safety& safety, Instances& instances)
-      : world_(world), facts_(facts), safety_(safety), instances_(instances) {}
+  Operator(World& world, Facts& facts, Safety& safety, Instances& instances, const Clients& clients)
+      : world_(world), facts_(facts), safety_(safety), instances_(instances), clients_(clients) {}
 
   // Sets expiry and compatibility as the week's shape says, and starts looking at the status.
   void begin();
@@ -35,6 +36,7 @@ class Operator {
   void run_first_advice(const api::NextCommand& advice);
   void consider(const api::NextCommand& advice, const api::Cause& cause);
   void confirm_gone(std::size_t region, const api::NextCommand& advice);
+  void resolve();
   void run_gate_advice(const api::NextCommand& advice);
   template <class Command>
   round::Reply send(Command command);
@@ -43,6 +45,7 @@ class Operator {
   Facts& facts_;
   Safety& safety_;
   Instances& instances_;
+  const Clients& clients_;
   Instant incident_ends_;
 };
 

@@ -26,7 +26,7 @@ Week simulate_week(std::uint64_t seed, Options options) {
   Instances instances(world, facts, safety);
   Clients clients(world, facts, safety);
   Pipelines pipelines(world, facts, clients, instances);
-  Operator on_call(world, facts, safety, instances);
+  Operator on_call(world, facts, safety, instances, clients);
   Incidents incidents(world, facts, clients, instances, pipelines, on_call);
   world.before_call = [&] { safety.look_for_election(); };
 
