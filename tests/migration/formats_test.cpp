@@ -203,6 +203,20 @@ TEST_F(Formats, Dbmate) {
   EXPECT_FALSE(all[2].down);
 }
 
+TEST_F(Formats, DbmateWithSeveralPairsOfSections) {
+  write(
+      "1_teams.sql",
+      "-- migrate:up\nCREATE TABLE teams (id int)\n-- migrate:down\nDROP TABLE teams\n\n"
+      "-- migrate:up transaction:false\nCREATE INDEX CONCURRENTLY i ON users (id);\n-- migrate:down\nDROP INDEX i;\n");
+  const auto all = read();
+  ASSERT_EQ(all.size(), 1u);
+  EXPECT_THAT(statements(all[0].up),
+              ElementsAre(":2:1 CREATE TABLE teams (id int)", ":7:1 CREATE INDEX CONCURRENTLY i ON users (id)"));
+  EXPECT_THAT(statements(*all[0].down), ElementsAre(":4:1 DROP TABLE teams", ":9:1 DROP INDEX i"));
+  EXPECT_TRUE(all[0].up.no_transaction);
+  EXPECT_FALSE(all[0].down->no_transaction);
+}
+
 TEST_F(Formats, DbmateThatCannotBeRead) {
   const struct {
     const char* text;

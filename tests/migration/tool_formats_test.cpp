@@ -86,6 +86,17 @@ TEST_F(ToolFormats, SqlMigrate) {
   EXPECT_THAT(refusal(), HasSubstr("put the up migration first"));
 }
 
+TEST_F(ToolFormats, SqlMigrateWithRepeatedDirectives) {
+  write("1_a.sql",
+        "-- +migrate Up\nSELECT 1;\n-- +migrate Up\nSELECT 2;\n-- +migrate Down notransaction\nSELECT 3;\n"
+        "-- +migrate Down\nSELECT 4;\n");
+  const auto all = read("sql-migrate");
+  ASSERT_EQ(all.size(), 1u);
+  EXPECT_EQ(all[0].up.text, "-- +migrate Up\nSELECT 1;\n-- +migrate Up\nSELECT 2;\n");
+  EXPECT_EQ(all[0].down->text, "SELECT 3;\n-- +migrate Down\nSELECT 4;\n");
+  EXPECT_TRUE(all[0].down->no_transaction);
+}
+
 TEST_F(ToolFormats, Tern) {
   write("001_a.sql", "SELECT 1;\n---- create above / drop below ----\nSELECT 2;\n");
   write("002_b.sql", "---- tern: disable-tx ----\nSELECT 3;\n");

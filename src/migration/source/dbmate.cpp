@@ -1,6 +1,9 @@
 // dbmate's directories: 20240131093000_name.sql with `-- migrate:up` and `-- migrate:down`, each with
-// `transaction:false` where it must not run in a transaction.
+// `transaction:false` where it must not run in a transaction. A file may have several such pairs.
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <span>
 
 #include "base/name.h"
 #include "migration/source/formats.h"
@@ -51,50 +54,80 @@ Result<bool> no_transaction(const SourceFile& file, const Line& line, std::strin
   return none;
 }
 
-Result<Sections> cut(const SourceFile& file) {
+// A directive and the lines up to the next one.
+struct Block {
+  bool up = false;
+  bool no_transaction = false;
+  Line line;
+  std::string_view body;
+};
+
+// Up and down blocks alternate, beginning with an up block.
+Result<std::vector<Block>> blocks_of(const SourceFile& file) {
   const auto bad = [&](std::size_t line, const std::string& why) {
     return bad_line("MIGRATIONS_BAD_MARKER", file, line, why);
   };
-  Sections sections;
-  sections.tool = "dbmate";
-  sections.down_directive = "-- migrate:down";
-  sections.up_end = file.text.size();
-  std::size_t up_line = 0;
-  std::size_t stray = 0;  // the first line of a statement outside any section
-  for (const Line& line : lines_of(file.text)) {
+  const std::string_view whole = file.text;
+  std::vector<Block> blocks;
+  std::size_t stray = 0;  // the first line of a statement outside any block
+  for (const Line& line : lines_of(whole)) {
     const auto found = directive(line.text);
     if (!found) {
       const std::string_view text = trimmed(line.text);
-      if (up_line == 0 && stray == 0 && !text.empty() && !text.starts_with("--")) stray = line.number;
+      if (blocks.empty() && stray == 0 && !text.empty() && !text.starts_with("--")) stray = line.number;
       continue;
     }
-    auto none = no_transaction(file, line, found->options);
+    const auto none = no_transaction(file, line, found->options);
     if (!none) return std::unexpected(none.error());
-    if (found->up) {
-      if (sections.down_start) return bad(line.number, "-- migrate:up appears after -- migrate:down; put it first");
-      if (up_line != 0) {
-        return bad(line.number, "a second -- migrate:up (the first is in line " + std::to_string(up_line) +
-                                    "); keep only one of them");
-      }
-      up_line = line.number;
-      sections.up_no_transaction = *none;
-    } else {
-      if (up_line == 0)
-        return bad(line.number, "-- migrate:down appears before -- migrate:up; put -- migrate:up first");
-      if (sections.down_start) return bad(line.number, "a second -- migrate:down; keep only one of them");
-      sections.up_end = line.offset;
-      sections.down_start = std::min(line.after(), file.text.size());
-      sections.down_line = line.number + 1;
-      sections.down_no_transaction = *none;
+    if (blocks.empty() && !found->up) {
+      return bad(line.number, "-- migrate:down appears before -- migrate:up; put -- migrate:up first");
     }
+    if (!blocks.empty() && blocks.back().up == found->up) {
+      return bad(line.number,
+                 fmt::format("a second -- migrate:{} (the first is in line {}); put -- migrate:{} between them",
+                             found->up ? "up" : "down", blocks.back().line.number, found->up ? "down" : "up"));
+    }
+    if (!blocks.empty()) blocks.back().body.remove_suffix(whole.size() - line.offset);
+    blocks.push_back({found->up, *none, line, whole.substr(std::min(line.after(), whole.size()))});
   }
-  if (up_line == 0) {
+  if (blocks.empty()) {
     return bad(1,
                "there is no -- migrate:up in this file, but the directory is in dbmate format; add it above the "
                "statements, or move the file elsewhere");
   }
   if (stray != 0) return bad(stray, "a statement appears before -- migrate:up; put it below, or remove it");
-  return sections;
+  return blocks;
+}
+
+// The statements of every second block, beginning with the first. Those in between leave empty lines, so that line
+// numbers stay right. A semicolon replaces each later directive, because a block's last statement needs none.
+std::string joined(std::span<const Block> blocks) {
+  std::string text(blocks.front().body);
+  for (std::size_t i = 2; i < blocks.size(); i += 2) {
+    text.append(1 + static_cast<std::size_t>(std::ranges::count(blocks[i - 1].body, '\n')), '\n');
+    text.append(";\n").append(blocks[i].body);
+  }
+  return text;
+}
+
+Result<Migration> read_file(const SourceFile& file, Dialect dialect, const NumberedName& named) {
+  const auto blocks = blocks_of(file);
+  if (!blocks) return std::unexpected(blocks.error());
+  Sections sections;
+  sections.tool = "dbmate";
+  sections.down_directive = "-- migrate:down";
+  for (const Block& block : *blocks) {
+    (block.up ? sections.up_no_transaction : sections.down_no_transaction) |= block.no_transaction;
+  }
+  SourceFile sorted = file;  // all up blocks, then all down blocks
+  sorted.text = file.text.substr(0, blocks->front().line.after()) + joined(*blocks);
+  sections.up_end = sorted.text.size();
+  if (blocks->size() > 1) {
+    sections.down_start = sections.up_end;
+    sections.down_line = (*blocks)[1].line.number + 1;
+    sorted.text += joined(std::span(*blocks).subspan(1));
+  }
+  return read_sections(sorted, dialect, named, sections);
 }
 
 Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceOptions& options) {
@@ -106,11 +139,7 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
       continue;
     }
     const NumberedName named = any_name(std::string_view(file.name).substr(0, file.name.size() - 4));
-    migrations.push_back(read_or_only_known(file, named, [&]() -> Result<Migration> {
-      const auto sections = cut(file);
-      if (!sections) return std::unexpected(sections.error());
-      return read_sections(file, options.dialect, named, *sections);
-    }));
+    migrations.push_back(read_or_only_known(file, named, [&] { return read_file(file, options.dialect, named); }));
   }
   return migrations;
 }

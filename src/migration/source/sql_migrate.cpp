@@ -87,21 +87,20 @@ class SectionReader {
       return bad(begin_line_,
                  "-- +migrate StatementBegin is not followed by its StatementEnd; add it after the statement");
     if (name == "Up") {
-      if (up_line_ != 0 || sections_.down_start) {
-        return bad(line.number,
-                   "a second section: put the whole up migration below one -- +migrate Up, which comes first");
+      if (sections_.down_start) {
+        return bad(line.number, "-- +migrate Up appears after -- +migrate Down; put the whole up migration first");
       }
       up_line_ = line.number;
-      sections_.up_no_transaction = outside;
+      sections_.up_no_transaction |= outside;
       return {};
     }
     if (up_line_ == 0)
       return bad(line.number, "-- +migrate Down appears before -- +migrate Up; put the up migration first");
-    if (sections_.down_start) return bad(line.number, "a second -- +migrate Down; keep only one of them");
+    sections_.down_no_transaction |= outside;
+    if (sections_.down_start) return {};  // either directive may be repeated
     sections_.up_end = line.offset;
     sections_.down_start = std::min(line.after(), file_.text.size());
     sections_.down_line = line.number + 1;
-    sections_.down_no_transaction = outside;
     return {};
   }
 
