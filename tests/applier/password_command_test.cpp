@@ -36,6 +36,11 @@ TEST(PasswordCommand, ABackgroundProcessDoesNotDelayIt) {
   EXPECT_EQ(outcome_of("printf token; (while echo; do sleep 0.1; done) 2>/dev/null &"), "password token");
 }
 
+TEST(PasswordCommand, HasNoTerminalOnWhichAPromptCouldSuspendIt) {
+  EXPECT_EQ(outcome_of(R"(read -r pid _ _ _ _ session terminal _ </proc/$$/stat; echo $((pid == session)) $terminal)"),
+            "password 1 0");
+}
+
 TEST(PasswordCommand, EndsAtItsTimeLimitOrOnRequest) {
   const auto late = run_password_command("sleep 600", {}, {}, Duration{20});
   EXPECT_EQ(late, std::unexpected(std::string("did not finish within 1 s")));

@@ -59,7 +59,8 @@ std::expected<pid_t, std::string> start_shell(std::string command, const address
   ::posix_spawnattr_setsigmask(&attributes, &signals);
   ::sigfillset(&signals);
   ::posix_spawnattr_setsigdefault(&attributes, &signals);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+  // In a session of its own it has no terminal, so a prompt fails at once. It could appear while locks are held.
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
   pid_t pid = 0;
   const int error = ::posix_spawn(&pid, shell.c_str(), &files, &attributes, arguments.data(), environment.data());
   ::posix_spawnattr_destroy(&attributes);

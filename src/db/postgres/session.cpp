@@ -2,8 +2,10 @@
 
 #include <libpq-fe.h>
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdlib>
 #include <future>
@@ -109,12 +111,13 @@ class Cancellation {
 }  // namespace
 
 // Checks whether the server answers new connections. Connects without blocking, and closes at the first reply, even an
-// error.
+// error. It never sends the session's password, which may have expired since: failed logins can lock a role.
 class PostgresSession::Probe {
  public:
   Probe(const address::Pairs& keywords, Duration max)
       : files_(keywords),
         connection_(PQconnectStart((address::conninfo(keywords) + address::conninfo(files_.overrides())).c_str())),
+        has_password_(std::ranges::any_of(keywords, [](const auto& pair) { return pair.first == "password"; })),
         max_(max) {
     if (connection_ != nullptr) PQsetErrorVerbosity(connection_.get(), PQERRORS_VERBOSE);
   }
@@ -123,6 +126,7 @@ class PostgresSession::Probe {
     if (connection_ == nullptr || PQstatus(connection_.get()) == CONNECTION_BAD) return said();
     pollfd one{PQsocket(connection_.get()), static_cast<short>(next_ == PGRES_POLLING_WRITING ? POLLOUT : POLLIN), 0};
     if (::poll(&one, 1, 0) > 0) {
+      if (has_password_ && discard_first_reply()) return true;
       next_ = PQconnectPoll(connection_.get());
       if (next_ == PGRES_POLLING_OK) return true;
       if (next_ == PGRES_POLLING_FAILED) return said();
@@ -132,6 +136,12 @@ class PostgresSession::Probe {
   }
 
  private:
+  // True if the startup packet was answered. Unread input would reset the connection, which the server logs.
+  bool discard_first_reply() {
+    if (PQstatus(connection_.get()) != CONNECTION_AWAITING_RESPONSE) return false;
+    std::array<char, 1024> reply{};
+    return ::recv(PQsocket(connection_.get()), reply.data(), reply.size(), MSG_DONTWAIT) > 0;
+  }
   // An error from the server counts as an answer; a failure to connect does not.
   [[nodiscard]] bool said() const {
     return connection_ != nullptr && !read_verbose(PQerrorMessage(connection_.get())).state.empty();
@@ -141,6 +151,7 @@ class PostgresSession::Probe {
   PostgresConnection connection_;
   PostgresPollingStatusType next_ = PGRES_POLLING_WRITING;
   Steady::time_point began_ = Steady::now();
+  bool has_password_;
   Duration max_;
 };
 

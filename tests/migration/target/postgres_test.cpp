@@ -966,6 +966,29 @@ TargetOptions impatient() {
   return options;
 }
 
+TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
+  PostgresServer own;
+  TargetOptions options = quick();
+  options.tell_after = Duration{200};
+  auto target = prepared(own.url(own.create_database(), "secretive:hidden%20words"), options);
+  const RunInfo run = run_info(1);
+  claimed(*target, run);
+  Heard heard;
+  own.sql("postgres", "alter role secretive password 'other words'");
+  std::stop_source stop;
+  std::jthread stopper([&] {
+    eventually([&] { return heard.has(Progress::Kind::kWaiting, "still running after "); });
+    stop.request_stop();
+  });
+  EXPECT_EQ(
+      text(target->apply_step(run, planned("0001", "select pg_sleep(600)"), {}, heard.listener(), stop.get_token())),
+      "cancelled");
+  std::string log;
+  std::getline(std::ifstream(own.directory() / "log"), log, '\0');
+  EXPECT_TRUE(log.contains("canceling statement")) << log;
+  EXPECT_FALSE(log.contains("authentication failed")) << log;
+}
+
 TEST_F(Postgres, AStatementThatRunsForLongIsToldOf) {
   TargetOptions options = quick();
   options.tell_after = Duration{200};
