@@ -121,7 +121,8 @@ TEST(Cleanup, IsSplitOffWithItsUniqueIndex) {
   EXPECT_THAT(parts_of(added + "UPDATE users SET email = NULL WHERE email = '';\n" + index),
               ElementsAre("pre_deploy: " + added, StartsWith("post_deploy: UPDATE users"),
                           StartsWith("post_deploy: CREATE UNIQUE INDEX CONCURRENTLY")));
-  EXPECT_THAT(parts_of(added + index), ElementsAre("SPLIT_STAGE_NEEDED"));
+  EXPECT_THAT(parts_of(added + index),
+              ElementsAre("pre_deploy: " + added, StartsWith("post_deploy: CREATE UNIQUE INDEX CONCURRENTLY")));
 }
 
 TEST(Cleanup, ThatSelectsMoreThanTheNullsIsNotSplitWithoutAnAnswer) {

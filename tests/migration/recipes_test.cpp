@@ -68,6 +68,14 @@ TEST(ForeignKeys, AreNeverDroppedAStageBeforeTheirReplacement) {
   }
 }
 
+TEST(UniqueConstraints, AreDeferredAsCheckInfersUnlessTheAuthorSaysOtherwise) {
+  const std::string table = "CREATE TABLE t (a int)";
+  const std::string change = "ALTER TABLE t ADD UNIQUE (a)";
+  EXPECT_THAT(files_of(table, change), ElementsAre(post_deploy("CONCURRENTLY"), post_deploy("USING INDEX")));
+  EXPECT_THAT(files_of(table, change, answering(Stage::kPreDeploy)),
+              ElementsAre(pre_deploy("CONCURRENTLY"), pre_deploy("USING INDEX")));
+}
+
 TEST(Conversions, MayDependOnlyOnTheRow) {
   const Schema schema = schema_after(
       "CREATE DOMAIN moment AS timestamptz; CREATE FUNCTION steady(int) RETURNS int IMMUTABLE RETURN 1;"
@@ -225,6 +233,14 @@ TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
   EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 2;DROP TABLE u"),
               ElementsAre(pre_deploy("UPDATE"), post_deploy("DROP TABLE")));
   EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 1;DROP TABLE u"), refusal("column b"));
+}
+
+TEST(Recipes, ADefaultThatHidesThatOfItsDomainIsAQuestion) {
+  const std::string change = "ALTER TABLE t ADD b d NOT NULL DEFAULT 2;ALTER TABLE t ALTER b DROP DEFAULT";
+  EXPECT_THAT(files_of("CREATE TABLE t (a int);CREATE DOMAIN d AS int DEFAULT 1", change),
+              refusal("one default for existing rows and another for new ones"));
+  EXPECT_THAT(files_of("CREATE TABLE t (a int);CREATE DOMAIN d AS int", change),
+              ElementsAre(pre_deploy("DEFAULT 2"), post_deploy("DROP DEFAULT")));
 }
 
 TEST(Recipes, ACopiedColumnIsDroppedOnlyAfterVerification) {

@@ -7,6 +7,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/pieces.h"
 #include "migration/rules/messages.h"
+#include "migration/schema/types.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy {
@@ -270,10 +271,12 @@ Rewriter::Treated Rewriter::drop_default(const Action& action, const ClassifiedA
   // The rows that old code inserts need the default: one that split gave the column, or the one that existing rows got.
   const bool bridged = added->action.not_null && !added->action.fills_itself;
   const bool fills_nullable = staged_ && added->action.fills_itself && is_pre(classified);
-  if (!bridged && !fills_nullable) return std::nullopt;
+  const bool hides_another = added->action.default_kind != DefaultKind::kNone &&
+                             default_of_domain(schema_, added->action.type) != DefaultKind::kNone;
+  if (!bridged && !fills_nullable && !hides_another) return std::nullopt;
   // While the default remains, it also reaches the rows in which new code omits the column.
-  const bool may_be_omitted = !bridged && !is_required_later(action.object, action.part) &&
-                              !filled_.contains(apart_key(action.object, action.part));
+  const bool may_be_omitted = hides_another || (!bridged && !is_required_later(action.object, action.part) &&
+                                                !filled_.contains(apart_key(action.object, action.part)));
   if (may_be_omitted && !options_.unclear) return ask_about_two_defaults(action);
   auto drop = as_written(may_be_omitted ? *options_.unclear : Stage::kPostDeploy, action);
   if (!drop) return not_taken_apart();

@@ -96,10 +96,10 @@ Rewriter::Treated Rewriter::add_constraint(const Action& action, const Classifie
   return pieces;
 }
 
-// New code may need the index, so only the author can defer it, unless a cleanup shows that old code violates it.
-std::optional<Stage> Rewriter::stage_of_unique(const ClassifiedAction& classified) const {
+// The author may know that new code needs the index, unless a cleanup shows that old code violates it.
+Stage Rewriter::stage_of_unique(const ClassifiedAction& classified) const {
   if (is_pre(classified)) return Stage::kPreDeploy;
-  return classified.prepared ? Stage::kPostDeploy : options_.unclear;
+  return classified.prepared ? Stage::kPostDeploy : options_.unclear.value_or(Stage::kPostDeploy);
 }
 
 Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAction& classified) {
@@ -112,25 +112,18 @@ Rewriter::Treated Rewriter::add_unique(const Action& action, const ClassifiedAct
   const std::string name = name_for(action);
   const auto replaced = dropped_constraints_.find(apart_key(action.object, name));
   const bool replaces = replaced != dropped_constraints_.end();
-  std::optional<Stage> stage = stage_of_unique(classified);
+  Stage stage = stage_of_unique(classified);
   if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
-  if (!stage) {
-    return refuse("SPLIT_STAGE_NEEDED",
-                  "makes " + (action.columns.empty() ? std::string("columns") : action.columns.front()) + " of " +
-                      describe(action.object) +
-                      " unique, which is safe before the deployment only if old code never writes duplicates. Pass "
-                      "--stage pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
-  }
   // The index of a replaced constraint still has the name while the new one is built.
   const auto apart = unique_apart(statement_, action.position, table_of(action), name,
                                   replaces ? constraint_name(action, name, "pending") : "");
   if (!apart) return not_taken_apart();
   Piece index =
-      outside(piece(*stage, 0, apart->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart->name)));
+      outside(piece(stage, 0, apart->index, "DROP INDEX CONCURRENTLY IF EXISTS " + name_beside(action, apart->name)));
   index.down_outside = true;
   Pieces pieces;
   pieces.push_back(std::move(index));
-  pieces.push_back(principal(piece(*stage, 1, apart->constraint)));
+  pieces.push_back(principal(piece(stage, 1, apart->constraint)));
   Action named = action;  // USING INDEX does not show which columns the constraint needs
   named.part = name;
   pieces.back().acts_as = analysis_of(named);
@@ -154,20 +147,13 @@ Rewriter::Treated Rewriter::create_index(const Action& action, const ClassifiedA
         "and blocks writes during the build; to avoid that, first build the same index CONCURRENTLY on each partition");
     return std::nullopt;
   }
-  const std::optional<Stage> stage =
-      action.constraint == ConstraintKind::kUnique ? stage_of_unique(classified) : Stage::kPreDeploy;
-  if (!stage) {
-    return refuse("SPLIT_STAGE_NEEDED",
-                  "creates a unique index on " + describe(action.on) +
-                      ", which is safe before the deployment only if old code never writes duplicates. Pass --stage "
-                      "pre_deploy or --stage post_deploy, or add -- syzygy:stage to the file");
-  }
+  const Stage stage = action.constraint == ConstraintKind::kUnique ? stage_of_unique(classified) : Stage::kPreDeploy;
   const auto apart = concurrently(statement_, 0, [&](const std::string& name) {
     return schema_.exists({ObjectKind::kIndex, action.on.schema, name});
   });
   if (!apart) return not_taken_apart();
   Pieces pieces;
-  pieces.push_back(principal(outside(piece(*stage, 0, apart->sql))));
+  pieces.push_back(principal(outside(piece(stage, 0, apart->sql))));
   return pieces;
 }
 

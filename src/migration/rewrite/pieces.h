@@ -145,7 +145,7 @@ class Rewriter {
   Treated add_constraint(const Action& action, const ClassifiedAction& classified);
   [[nodiscard]] bool append_check(Pieces& pieces, Stage stage, const Action& action, const Apart& check) const;
   [[nodiscard]] std::string name_for(const Action& constraint, std::span<const std::string> also_taken = {}) const;
-  [[nodiscard]] std::optional<Stage> stage_of_unique(const ClassifiedAction& classified) const;
+  [[nodiscard]] Stage stage_of_unique(const ClassifiedAction& classified) const;
   Treated add_unique(const Action& action, const ClassifiedAction& classified);
   Treated create_index(const Action& action, const ClassifiedAction& classified);
   Treated drop_index(const Action& action, const ClassifiedAction& classified);

@@ -1,16 +1,10 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/types.h"
 #include "migration/sql/builtins.h"
 
 namespace syzygy {
 namespace {
-
-DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
-  ObjectName domain = type_named(type);
-  domain.kind = ObjectKind::kDomain;
-  const auto* const set = type.ends_with("[]") ? nullptr : schema.body_of(domain);
-  return set != nullptr ? set->front().default_kind : DefaultKind::kNone;
-}
 
 // Whether every function in the statement is stable or immutable, according to pg_proc or its own definition.
 bool calls_only_stable(const Subject& subject) {

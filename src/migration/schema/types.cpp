@@ -202,6 +202,13 @@ TypeChange type_change(const Schema& schema, std::string_view from, std::string_
   return change;
 }
 
+DefaultKind default_of_domain(const Schema& schema, std::string_view type) {
+  ObjectName domain = type_named(type);
+  domain.kind = ObjectKind::kDomain;
+  const auto* const set = type.ends_with("[]") ? nullptr : schema.body_of(domain);
+  return set != nullptr ? set->front().default_kind : DefaultKind::kNone;
+}
+
 TypeWork type_work(const Schema& schema, const Action& action, bool utc) {
   const KnownColumn* column = schema.column(action.object, action.part);
   const TypeChange change = type_change(schema, column != nullptr ? column->type : "", action.type);

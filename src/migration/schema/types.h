@@ -8,6 +8,7 @@ namespace syzygy {
 
 class Schema;
 struct Action;
+enum class DefaultKind : std::uint8_t;
 
 struct TypeChange {
   bool known = true;        // false: the old type is not known, and the worst is assumed
@@ -22,6 +23,9 @@ struct TypeChange {
 TypeChange type_change(std::string_view from, std::string_view to);
 // The same, resolving domains through the schema.
 TypeChange type_change(const Schema& schema, std::string_view from, std::string_view to);
+
+// The default that a column of this type has without one of its own: that of its domain.
+DefaultKind default_of_domain(const Schema& schema, std::string_view type);
 
 // The work that ALTER COLUMN ... TYPE does under its ACCESS EXCLUSIVE lock.
 enum class TypeWork : std::uint8_t {
