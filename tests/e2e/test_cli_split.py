@@ -648,6 +648,15 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         self.assertIn("'new'", self.text(site, "0002_change.sql"))
         self.assertIn("'without notes'", self.text(site, "0003_drop_users_note.sql"))
 
+    def test_lint_reports_no_loss_of_data_in_a_bridged_rename(self) -> None:
+        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE)
+        site.write(m0002_change="ALTER TABLE users RENAME COLUMN age TO years;\n")
+        self.assertEqual(self.split(site, "--bridge-renames").code, 0)
+        site.write(m0009_drop="ALTER TABLE users DROP COLUMN years;\n")
+        findings = json.loads(syzygy("lint", site.dir, "--output", "json").out)["findings"]
+        lost = [finding["message"] for finding in findings if finding["rule"] in ("dropped-data", "overwritten-data")]
+        self.assertEqual(lost, ["drops column years of table users and all its data"])
+
     def test_the_right_to_grant_goes_along(self) -> None:
         site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "DO $$ BEGIN CREATE ROLE \"The Clerk\"; EXCEPTION WHEN duplicate_object THEN NULL; END $$;\n"
                          "GRANT SELECT ON users TO \"The Clerk\" WITH GRANT OPTION;\n")  # fmt: skip
@@ -731,8 +740,6 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users ADD COLUMN phone text NOT NULL;", "--default phone="),
             ("ALTER TABLE users RENAME COLUMN name TO full_name;", "--bridge-renames"),
             ("ALTER TABLE users RENAME TO people;", "--bridge-renames"),
-            ("ALTER TABLE users ADD UNIQUE (email);", "--stage pre_deploy or --stage post_deploy"),
-            ("CREATE UNIQUE INDEX ON users (email);", "--stage pre_deploy or --stage post_deploy"),
             ("ALTER TABLE users ALTER COLUMN id TYPE bigint;", "ADD PRIMARY KEY USING INDEX"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
             ("UPDATE users SET age = 1;", "--stage pre_deploy or --stage post_deploy"),

@@ -2,6 +2,7 @@
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy {
 namespace {
@@ -14,7 +15,8 @@ void check_overwritten_data(const Action& action, const Subject& subject, Report
     return;
   }
   if (action.kind != ActionKind::kUpdate || action.columns.empty()) return;
-  // Filling a column that this migration adds overwrites nothing.
+  // Filling a column that this migration adds overwrites nothing, and split fills no other.
+  if (is_split_block(subject.statement().text)) return;
   const bool fills = std::ranges::all_of(action.columns, [&](const std::string& column) {
     return subject.done.find(ActionKind::kAddColumn, action.object, column) != nullptr;
   });
