@@ -74,8 +74,9 @@ class Gathering {
     out_.attention = Attention::kNeedsSomebody;
     out_.label = "Ready";
     out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
-                ", but no process is waiting. Run the same migrate command again in any region." +
-                (out_.text.empty() ? "" : " " + out_.text);
+                ", but no process is waiting. " +
+                (round::takes_ballots(r_.plan) ? "Run migrate --post-deploy" : "Run the same migrate command again") +
+                " in any region." + (out_.text.empty() ? "" : " " + out_.text);
   }
 
   void on_hold(const round::GateView& gate) {

@@ -118,7 +118,7 @@ std::vector<ReleaseName> earlier_releases(const round::Record& record, const std
 
 std::string why_no_rollback(const round::Compatibility& found) {
   if (found.kind == round::Compatibility::Kind::kLacksApplied) {
-    return " is no longer safe, because it lacks migration " + found.step.value;
+    return " is no longer safe, because post-deploy migration " + found.step.value + " is applied";
   }
   return (found.is_broken() ? " is not safe: " : " may not be safe: ") + round::describe(found, "that release");
 }

@@ -99,7 +99,7 @@ class Check(unittest.TestCase):
                 f"- `{DIRECTORY}/0003_phone.sql`: `add users.phone`",
                 "**After the deployment**",
                 f"- `{DIRECTORY}/0004_fax.sql`: `drop users.fax`",
-                f"**Rollback** is possible until `{DIRECTORY}/0004_fax.sql` is applied, which breaks the previous release.",
+                f"**Rollback** is possible until `{DIRECTORY}/0004_fax.sql` starts: it and the later files assume that the previous release is gone.",
             ],
         )
 

@@ -121,7 +121,9 @@ class OnCall(CliTest):
         self.assertEqual(site.alone("--pre-deploy").code, 0)
         self.assertIn("ap-south and us-east are missing", syzygy(*site.migrate("eu-west", "--post-deploy", "--vote")).err)
         self.assertEqual(syzygy(*site.migrate("us-east", "--pre-deploy", quorum=1)).code, 0)
-        self.assertRegex(site.status(), r"Waiting for votes from ap-south, us-east\. Times out at \d{4}-\d\d-\d\d \d\d:\d\d UTC")
+        self.assertRegex(
+            site.status(), r"Waiting for votes from ap-south, us-east\.(?s:.*)The first vote expires at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC"
+        )
 
     def test_watching_everything_shows_the_present_at_once(self) -> None:
         site = self.two_wait()

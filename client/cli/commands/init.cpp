@@ -71,11 +71,14 @@ int run_command(const Context& context, const InitArgs&) {
                     "; run this command in a directory that this user can write to");
   }
   const std::string evidence = shown(project->evidence);
+  const std::string next = std::filesystem::is_empty(project->directory, error)
+                               ? "syzygy new NAME, then set DATABASE_URL and run syzygy migrate --local"
+                               : "for a database that has these migrations, syzygy history adopt --database URL; for "
+                                 "a new one, set DATABASE_URL and run syzygy migrate --local";
   print_result(s,
                {{"file", kConfigurationFile}, {"dir", directory}, {"format", project->format}, {"evidence", evidence}},
                "wrote syzygy.toml: dir " + directory + ", format " + project->format +
-                   (evidence.empty() ? "" : " (detected from " + evidence + ")") +
-                   "\nnext: syzygy new NAME, then set DATABASE_URL and run syzygy migrate --local");
+                   (evidence.empty() ? "" : " (detected from " + evidence + ")") + "\nnext: " + next);
   return kExitOk;
 }
 

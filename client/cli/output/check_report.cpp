@@ -39,7 +39,7 @@ std::string file_names(const std::vector<CheckedFile>& files) {
 // `file` is first_irreversible, as the format shows it.
 std::string rollback_window(const CheckReport& report, const std::string& file) {
   if (report.first_irreversible.empty()) return "at any time: the previous release is compatible with every migration";
-  return "until " + file + " is applied, which breaks the previous release";
+  return "until " + file + " starts: it and the later files assume that the previous release is gone";
 }
 
 std::string strict_verdict(const CheckReport& report) {

@@ -240,15 +240,15 @@ std::string resync_line(const v1::Resync& resync) {
 std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete) {
   std::string text = safe(cause.text());
   // Includes the date if the time alone would mislead: a vote can be valid for a week.
-  const auto minute = [&](const google::protobuf::Timestamp& moment) {
+  const auto moment_text = [&](const google::protobuf::Timestamp& moment) {
     constexpr std::int64_t kHalfADay = 43'200;
     const std::string at = time_text(moment);  // "2026-11-21 09:14:03 UTC"
     const std::size_t from = moment.seconds() - cause.since().seconds() < kHalfADay ? at.find(' ') + 1 : 0;
-    return at.substr(from, at.rfind(':') - from) + " UTC.";
+    return at.substr(from) + ".";
   };
   if (cause.state() == v1::ROUND_STATE_GATHERING) {
-    if (cause.has_next_attempt_at()) text += " The hold ends at " + minute(cause.next_attempt_at());
-    if (cause.has_gives_up_at()) text += " Times out at " + minute(cause.gives_up_at());
+    if (cause.has_next_attempt_at()) text += " The hold ends at " + moment_text(cause.next_attempt_at());
+    if (cause.has_gives_up_at()) text += " Times out at " + moment_text(cause.gives_up_at());
   }
   for (const auto& next : cause.next()) text += "\n  " + safe(next.does()) + ": " + complete(next);
   return text;

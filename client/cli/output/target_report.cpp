@@ -28,6 +28,21 @@ std::string attention_title(v1::Attention attention) {
   }
 }
 
+// Votes have no process that could time out.
+std::string cause_with_expiry(const v1::Target& target, const CommandCompleter& complete) {
+  v1::Cause cause = target.cause();
+  const auto round = std::ranges::find(target.rounds(), cause.round_id(), &v1::Round::id);
+  const auto waits = [](const v1::Member& member) {
+    return !member.absent() && member.standing() == v1::Member::STANDING_COUNTED;
+  };
+  if (round == target.rounds().end() || !cause.has_gives_up_at() || std::ranges::any_of(round->members(), waits)) {
+    return cause_text(cause, complete);
+  }
+  const std::string expires = time_text(cause.gives_up_at());
+  cause.clear_gives_up_at();
+  return cause_text(cause, complete) + "\nThe first vote expires at " + expires + ", unless its region votes again.";
+}
+
 std::string report_heading(const v1::Target& target, const CommandCompleter& complete) {
   const v1::Cause& cause = target.cause();
   const bool urgent = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY;
@@ -35,7 +50,7 @@ std::string report_heading(const v1::Target& target, const CommandCompleter& com
       fmt::format("{}: {}\n", legible(target.name()),
                   urgent || cause.label().empty() ? attention_title(cause.attention()) : legible(cause.label()));
   if (!cause.text().empty()) {
-    std::string text = "  " + cause_text(cause, complete);
+    std::string text = "  " + cause_with_expiry(target, complete);
     for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1))
       text.insert(at + 1, "  ");
     out += text + "\n";
@@ -98,9 +113,11 @@ std::string member_line(const v1::Member& member) {
                      member.may_apply() ? "" : "  (voter only)");
 }
 
-// The rounds that have not ended, and the one that the cause is about.
+// The rounds that have not ended, and the one that the cause is about. Where instances report, the table of regions
+// says the same.
 std::string brief_rounds(const v1::Target& target) {
   std::string out;
+  if (std::ranges::any_of(target.regions(), &v1::Region::has_reported)) return out;
   for (const v1::Round& round : target.rounds()) {
     if (round.has_ended_at() && round.id() != target.cause().round_id()) continue;
     const bool votable = round.state() == v1::ROUND_STATE_GATHERING;  // `syzygy vote` takes its hash

@@ -90,8 +90,11 @@ std::string waiting_reason(const Settings& settings, const v1::Round& round) {
   // The daemon's advice for missing votes is to skip a region, which is not for a routine wait.
   const v1::Cause& known = round.cause();
   if (known.step().empty() && known.attention() != v1::ATTENTION_NEEDS_SOMEBODY && !known.missing().empty()) {
-    return "Waiting for " + joined({known.missing().begin(), known.missing().end()}) + " to deploy and vote.";
+    return std::string("Waiting for region") + (known.missing_size() == 1 ? " " : "s ") +
+           joined({known.missing().begin(), known.missing().end()}) + " to deploy and vote.";
   }
+  // The daemon's text assumes that this process will wait.
+  if (round.gate().on_hold()) return "The hold ends at " + time_text(round.gate().opens_at()) + ".";
   if (known.text().empty()) return "Votes: " + votes_text(round) + ".";
   v1::Cause cause = known;
   cause.clear_gives_up_at();

@@ -287,8 +287,9 @@ Rewriter::Treated Rewriter::rename_column(const Action& action) {
   pieces.back().down += privileges;
   notes_.push_back(place_ + ": until the post-deploy migrations, " + action.new_name + " lacks the indexes, " +
                    "constraints and default of " + action.part +
-                   ": searches can be slow, and ON CONFLICT on it fails; a prepared SELECT * fails after each stage "
-                   "until it is prepared again");
+                   ", so searches can be slow and ON CONFLICT on it fails");
+  notes_.push_back(place_ + ": a prepared SELECT * on " + describe(action.object) +
+                   " fails after each stage, until it is prepared again");
   return pieces;
 }
 
