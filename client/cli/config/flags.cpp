@@ -172,11 +172,11 @@ void add_output(Flags& flags, Settings& s) {
   flags.one_of("--output", s.output, "Output format: text or json", {"text", "json"})->capture_default_str();
 }
 void add_target(Flags& flags, Settings& s) {
-  flags.text("--target", s.target, "Name of the application's schema, the same in every cluster, e.g. orders-prod");
+  flags.text("--target", s.target, "Name of the application's schema, the same in every region, e.g. orders-prod");
 }
 void add_party(Flags& flags, Settings& s) {
-  flags.configure_alias(flags.text("--party,--region", s.party,
-                                   "Stable name of this region or cluster, e.g. eu-west; not a host or pod name"));
+  flags.configure_alias(
+      flags.text("--party,--region", s.party, "Stable name of this region, e.g. eu-west; not a host or pod name"));
 }
 void add_regions(Flags& flags, Settings& s) {
   flags.list("--regions", s.regions, "Names of all regions that run the application; usually set in syzygy.toml");
@@ -187,18 +187,18 @@ void add_round(Flags& flags, Settings& s) {
   add_party(flags, s);
   add_regions(flags, s);
   flags.number("--quorum", s.quorum,
-               "Number of clusters that must join before migrations are applied [with --regions: 1 for --pre-deploy, "
+               "Number of regions that must join before migrations are applied [with --regions: 1 for --pre-deploy, "
                "else all]");
-  flags.list("--expect", s.expect, "Names of the clusters that must join, instead of --quorum");
+  flags.list("--expect", s.expect, "Names of the regions that must join, instead of --quorum");
   flags.text("--release", s.release, "Name of the release being deployed, e.g. v42");
   flags.duration(
       "--timeout", s.timeout,
-      "How long to wait for other clusters and the release gate; does not interrupt a running migration [30m]");
+      "How long to wait for other regions and the release gate; does not interrupt a running migration [30m]");
   flags.duration("--lease", s.lease,
                  "How long this process may be unresponsive before it is replaced [the daemon's default: 15s]");
   flags.yes("--voter-only", s.voter_only, "Count towards the quorum, but never apply");
   flags
-      .one_of("--on-divergence", s.on_divergence, "What to do if the clusters' plans differ: wait or fail",
+      .one_of("--on-divergence", s.on_divergence, "What to do if the regions' plans differ: wait or fail",
               {"wait", "fail"})
       ->capture_default_str();
   flags.text("--result", s.result_file, "Write the outcome as JSON to this file");
@@ -206,7 +206,7 @@ void add_round(Flags& flags, Settings& s) {
 void add_vote(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Release gate");
   flags.yes("--vote", s.vote,
-            "Record that this cluster's rollout is complete. Exit immediately if other clusters have not voted; the "
+            "Record that this region's rollout is complete. Exit immediately if other regions have not voted; the "
             "last voter applies the migrations");
   flags.duration("--vote-for", s.vote_for, "How long the vote remains valid [7d]");
   flags.duration(

@@ -36,10 +36,10 @@ void declare_target(CLI::App& app, Commands& commands, Settings& s) {
   add_daemon(*list_flags, s);
   add_output(*list_flags, s);
   auto [set, set_flags] =
-      add_command(commands, *target, "set", "Pin a target's quorum or list of clusters in the daemon");
+      add_command(commands, *target, "set", "Pin a target's quorum or list of regions in the daemon");
   set->add_option("target", s.target, "The target")->required();
-  set_flags->number("--quorum", s.quorum, "Number of clusters that must join");
-  set_flags->list("--expect", s.expect, "Names of the clusters that must join");
+  set_flags->number("--quorum", s.quorum, "Number of regions that must join");
+  set_flags->list("--expect", s.expect, "Names of the regions that must join");
   set_flags->yes("--clear", args.clear_pin, "Remove the pin");
   add_decision(*set_flags, s);
   auto [excuse, excuse_flags] = add_command(commands, *target, "excuse", "Temporarily stop waiting for a party");

@@ -62,7 +62,7 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   syzygy migrate --pre-deploy                                           # with regions in syzygy.toml: before a region deploys
   syzygy migrate --post-deploy                                          # after it has deployed, and on a schedule
   syzygy migrate --target orders --party eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
-  syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this cluster's rollout
+  syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this region's rollout
 
 With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
 and exits 0 while its migrations are pending unless --timeout is set. Once instances report, it implies --unattended, and votes only
@@ -74,7 +74,7 @@ for a release that the region is running.
 void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<ExecArgs>("exec");
   auto [sub, flags] =
-      add_command(commands, app, "exec", "Wait for the other clusters, then run another migration tool once");
+      add_command(commands, app, "exec", "Wait for the other regions, then run another migration tool once");
   add_round(*flags, s);
   add_vote(*flags, s);
   add_database(*flags, s);
@@ -88,7 +88,7 @@ void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
   flags
       ->one_of(
           "--on-applier-lost", args.on_applier_lost,
-          "What to do if the applier is lost: stop, or retry in another cluster. A retry can repeat non-transactional "
+          "What to do if the applier is lost: stop, or retry in another region. A retry can repeat non-transactional "
           "work that was already committed",
           {"stop", "retry"})
       ->capture_default_str();

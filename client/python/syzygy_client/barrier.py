@@ -48,7 +48,7 @@ class BarrierClient:
     def sever(self, namespace: str, quorum: int, party: str, incarnation: str, reason: str) -> Answer:
         """Gives the barrier up for everybody. Keeps trying like :meth:`enter`."""
         body: Message = {"quorum": quorum, "party": party, "incarnation": incarnation, "reason": reason}
-        what = "could not abort the barrier, so the other parties wait until their --quorum-timeout"
+        what = "could not abort the barrier, so the other regions wait until their --quorum-timeout"
         return self._persist(namespace, "sever", body, what)
 
     def ask(self, namespace: str, generation: int, incarnation: str, wait: Optional[float] = None) -> Optional[Answer]:

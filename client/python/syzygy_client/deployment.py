@@ -36,4 +36,4 @@ def why_unfinished(instances: List[Message], release: str, quorum: int, holds: b
     if holds:
         return "--hold allows a rollback"
     parties = {one.get("party") for one in instances}
-    return "other clusters may still run old code" if quorum > 1 and len(parties) < quorum else None
+    return "other regions may still run old code" if quorum > 1 and len(parties) < quorum else None

@@ -503,7 +503,7 @@ class Session:
         try:
             self._daemon.ask(f"{self._base}/leave", body, patience=LEAVE_SECONDS)
         except (Trouble, SyzygyError) as error:
-            self._warn(f"could not leave the round, so the other parties wait for the lease to expire: {error}")
+            self._warn(f"could not leave the round, so the other regions wait for the lease to expire: {error}")
 
     def close(self) -> None:
         """Acknowledges a reported failure or leaves the round, and stops the background thread."""

@@ -179,7 +179,7 @@ class RoundSettings:
     def attended(self) -> Tuple[str, ...]:
         """The targets whose release gates want to know what runs. Raises :class:`ConfigurationError` where they could not be told."""
         if not self.link.party:
-            raise ConfigurationError(f"{self.link.named('party')} is missing: set it to this cluster's stable name, e.g. eu-west")
+            raise ConfigurationError(f"{self.link.named('party')} is missing: set it to this region's stable name, e.g. eu-west")
         if not self.release:
             raise ConfigurationError(
                 f"{self.link.named('release')} is missing: set it to the name that migrate --release uses for this image, e.g. v42"

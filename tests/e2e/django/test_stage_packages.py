@@ -63,7 +63,7 @@ class PackageTest(StagedTest):
         self.assertIn("release v1 is running", self.manage("migrate", "--release", "v2"))
         self.report("v1", ended=True)
         self.report("v2")
-        self.assertIn("other clusters may still run old code", self.manage("migrate", "--release", "v2", "--quorum", "2"))
+        self.assertIn("other regions may still run old code", self.manage("migrate", "--release", "v2", "--quorum", "2"))
         self.assertEqual(self.shop.query(INSERT), [(True,)])
         self.report("v2", "us-east")
         self.manage("migrate", "--release", "v2", "--quorum", "2")

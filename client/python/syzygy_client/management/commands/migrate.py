@@ -86,9 +86,9 @@ class Command(_Base):
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         if not _STAGED:
-            parser.add_argument("--quorum", type=int, default=1, help="Number of parties that must join before migrations are applied.")
+            parser.add_argument("--quorum", type=int, default=1, help="Number of regions that must join before migrations are applied.")
             parser.add_argument(
-                "--quorum-timeout", type=int, default=1800, help="Seconds to wait for the other parties and for the outcome."
+                "--quorum-timeout", type=int, default=1800, help="Seconds to wait for the other regions and for the outcome."
             )
         parser.add_argument(
             "--release",
@@ -98,7 +98,7 @@ class Command(_Base):
         parser.add_argument(
             "--vote",
             action="store_true",
-            help="Record that this cluster's rollout is complete, and exit immediately if other clusters have not voted yet.",
+            help="Record that this region's rollout is complete, and exit immediately if other regions have not voted yet.",
         )
         parser.add_argument("--vote-for", default="7d", help="How long the vote remains valid [7d].")
         parser.add_argument(
@@ -475,7 +475,7 @@ class _Alone(_Migrate):
             target.bind()
         except Exception as error:  # waiting parties also poll the database
             self.warn(
-                f"could not report the result to the daemon: {error}. The migrations are applied, and waiting parties will see that in the database"
+                f"could not report the result to the daemon: {error}. The migrations are applied, and waiting regions will see that in the database"
             )
 
 
@@ -494,7 +494,7 @@ class _Round(_Migrate):
         super().__init__(command, options, rounds)
         if not self.party:
             raise ConfigurationError(
-                f"{rounds.link.named('party')} is missing: set it to this cluster's stable name, e.g. eu-west, not a pod or host name"
+                f"{rounds.link.named('party')} is missing: set it to this region's stable name, e.g. eu-west, not a pod or host name"
             )
         if self.target is None:
             raise ConfigurationError(
@@ -563,7 +563,7 @@ class _Round(_Migrate):
                 vote = self.options.get("vote")
                 self.say(
                     "left the round; "
-                    + ("the vote is recorded, and the next migrate of this target continues" if vote else "the other parties continue")
+                    + ("the vote is recorded, and the next migrate of this target continues" if vote else "the other regions continue")
                 )
                 sys.exit(128 + stopped.signal)
             except (DatabaseError, InterfaceError) as error:
@@ -647,7 +647,7 @@ class _Round(_Migrate):
         try:
             claimed = self.database.claim(claim, self.rounds.on_blocked == "terminate")
         except (DatabaseError, InterfaceError) as error:
-            self.warn(f"this process cannot apply the migrations, so another party will be elected: {words_of(error)}")
+            self.warn(f"this process cannot apply the migrations, so another region will be elected: {words_of(error)}")
             session.confirm(claim="CLAIM_DECLINED", reason=words_of(error))
             return
         if not isinstance(claimed, Claimed):
@@ -768,7 +768,7 @@ class _Round(_Migrate):
             session.leave(stopped.why, sessionEnded=True)
         else:
             session.leave(stopped.why, sessionEnded=True, finding=finding)
-        self.say("left the round; the other parties continue")
+        self.say("left the round; the other regions continue")
 
 
 def _last(recent: Tuple[Any, ...]) -> str:
