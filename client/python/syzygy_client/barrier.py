@@ -1,4 +1,4 @@
-"""The daemon's plain barrier: N parties enter, all are released, nobody applies."""
+"""The daemon's plain barrier: N parties enter and all are released. No applier is elected."""
 
 import time
 from dataclasses import dataclass
@@ -52,7 +52,7 @@ class BarrierClient:
         return self._persist(namespace, "sever", body, what)
 
     def ask(self, namespace: str, generation: int, incarnation: str, wait: Optional[float] = None) -> Optional[Answer]:
-        """How the generation stands, waiting for news as long as the settings say, or less. None if no daemon answers just now."""
+        """The state of the generation, after one long poll. None if no daemon answers."""
         wait = self._settings.wait if wait is None else min(wait, self._settings.wait)
         body: Message = {"generation": str(generation), "incarnation": incarnation, "wait": f"{wait:.3f}s"}
         try:

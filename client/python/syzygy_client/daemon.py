@@ -242,7 +242,7 @@ def _tls_context(settings: Settings) -> ssl.SSLContext:
     if settings.cert_file is None:
         return context
     try:
-        # Without a password nobody is asked for one: a key that needs it is refused.
+        # There is no prompt for a password: an encrypted key is refused.
         context.load_cert_chain(settings.cert_file, settings.key_file, password="")
     except (OSError, ssl.SSLError) as error:
         files = settings.cert_file if settings.key_file is None else f"{settings.cert_file} with the key {settings.key_file}"

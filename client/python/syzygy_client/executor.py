@@ -28,7 +28,7 @@ from .step_guard import StepGuard
 try:
     from syzygy.exceptions import AmbiguousStage
     from syzygy.plan import must_post_deploy_migration
-except ImportError:  # without django-syzygy nobody says a stage
+except ImportError:  # without django-syzygy, no migration has one of its stages
     must_post_deploy_migration = None
 
 LOSSES_MAX = 5  # connections that one migration may cost: it may be what ends them
@@ -48,7 +48,7 @@ class Planned(Exception):
 
 
 def planning(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
-    """An executor that raises :class:`Planned` as soon as its plan stands, before anything is done."""
+    """An executor that raises :class:`Planned` as soon as it has a plan, before it applies anything."""
 
     class Planning(base):
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
@@ -101,7 +101,7 @@ def step_of(migration: Migration, backward: bool, staged: bool, fake: bool, unkn
 
 
 def plan_of(plan: DjangoPlan, pre_deploy: bool, staged: bool, fake: bool, unknown: str = UNKNOWN) -> Optional[Plan]:
-    """`unknown`: the stage of what nobody has said one for."""
+    """`unknown`: the stage of a migration that has none."""
     steps = tuple(step_of(migration, backward, staged, fake, unknown) for migration, backward in plan)
     return Plan(steps, PRE_DEPLOY if pre_deploy else ALL) if steps else None
 
@@ -125,7 +125,7 @@ def _source(migration: Migration) -> bytes:
 
 
 class Lost(Exception):
-    """The connection was lost during a migration outside a transaction: nobody knows how far it came."""
+    """The connection was lost during a migration outside a transaction: its progress is unknown."""
 
 
 class Run:
@@ -311,7 +311,7 @@ class Run:
 
 
 def _without_apps(state: ProjectState) -> ProjectState:
-    """A copy whose models are rendered only if somebody asks for them: rendering is what takes long."""
+    """A copy whose models are rendered only on first use, because rendering is slow."""
     return ProjectState({key: model.clone() for key, model in state.models.items()}, state.real_apps)
 
 

@@ -78,7 +78,7 @@ class Refused:
 
 
 class Target:
-    """One database, behind one of Django's connections. `names` says what Django records for a step (a squashed one stands for several)."""
+    """One database, behind one of Django's connections. `names` says what Django records for a step (several, if it is squashed)."""
 
     def __init__(self, database: Database, target: str, names: Names, say: Callable[[Progress], None]) -> None:
         self._db = database

@@ -7,11 +7,11 @@
 option             environment                   meaning
 =================  ============================  ==========================================================================
 url                SYZYGY_URL                    the daemon's HTTP address; several, separated by commas, are tried in turn
-party              SYZYGY_PARTY                  the cluster's stable name; the barrier counts every process for itself without it
-token_file         SYZYGY_TOKEN_FILE             a file with the bearer token, read anew for every request
+party              SYZYGY_PARTY                  the region's stable name; without it, the barrier counts each process
+token_file         SYZYGY_TOKEN_FILE             a file with the bearer token, read for every request
 insecure_token     SYZYGY_INSECURE_TOKEN         ``true`` sends the token without TLS to other machines, too
 ca_file            SYZYGY_CA_FILE                the CA that signed the daemon's certificate; without it the system's
-cert_file          SYZYGY_CERT_FILE              a certificate that says who we are, read anew for every connection
+cert_file          SYZYGY_CERT_FILE              the client certificate, read for every connection
 key_file           SYZYGY_KEY_FILE               its key, unless cert_file holds it, too
 connect_timeout    SYZYGY_CONNECT_TIMEOUT        how long to try before the first answer (30 s)
 =================  ============================  ==========================================================================
@@ -326,7 +326,7 @@ def _endpoints(named: str, urls: str) -> Tuple[Endpoint, ...]:
 
 
 def _endpoint(named: str, url: str) -> Endpoint:
-    if "@" in url:  # not echoed: what stands before the @ may be a password
+    if "@" in url:  # not echoed: the text before the @ may be a password
         raise ConfigurationError(f"{named} must not contain a user name or password: use token_file")
     try:
         parts = urlsplit(url)

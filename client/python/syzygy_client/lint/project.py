@@ -253,7 +253,7 @@ class Project:
             by_hand = any(at == operation and isinstance(it, RunSQL) for at, it in flat(self.loader.graph.nodes[key].operations))
             if (one["rule"] == "stage-ambiguous" and ambiguous) or (not by_hand and _written_by_django(one, parts)):
                 continue
-            if one["rule"] == "late-addition" and self._decided(key):  # as with the rule "stage", a declared stage stands
+            if one["rule"] == "late-addition" and self._decided(key):  # as with the rule "stage", a declared stage is accepted
                 continue
             if statement.anew and one["rule"] in ("new-foreign-key", "foreign-key-scan"):
                 continue

@@ -79,7 +79,7 @@ def review_release(inference: Inference, applied: AbstractSet[Key], pending: Abs
 
 
 def review_in(inference: Inference, stages: Mapping[Key, Kind]) -> List[Finding]:
-    """For the linter: every known danger of running these migrations in these stages, whoever chose them, and despite ignore comments."""
+    """For the linter: every known danger of running these migrations in these stages, regardless of declared stages and ignore comments."""
     found = _objections(inference, inference.ordered, stages, together=False)
     return [
         one for one in found if one.rule not in (UNKNOWN_EFFECT, _ASKED) and not _needs_whole_release(one, inference.graph.nodes[one.key])
