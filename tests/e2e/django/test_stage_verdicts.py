@@ -7,6 +7,7 @@ from .shop import SETTINGS
 from .staged import REMOVE, STAGES, StagedTest
 
 RENAME = 'migrations.RenameField("Order", "note", "text")'
+SQLITE = 'DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}\n'
 MODELS = "from django.db.models import *\nclass Order(Model):\n    note = TextField(null=True)\n"
 
 
@@ -34,6 +35,13 @@ class VerdictTest(StagedTest):
         self.manage("check")
         self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
         self.assertEqual(len(self.shop.recorded()), 3)
+
+    def test_more_decimal_places_are_a_question_only_on_sqlite(self) -> None:
+        self.develop("price = DecimalField(null=True, max_digits=8, decimal_places=2)")
+        self.assertNotIn("needs a decision", self.develop("price = DecimalField(null=True, max_digits=9, decimal_places=3)"))
+        self.shop.write("settings.py", SETTINGS + STAGES + SQLITE)
+        asked = self.develop("price = DecimalField(null=True, max_digits=14, decimal_places=6)")
+        self.assertIn("needs a decision: it adds decimal places to order.price", asked)
 
     def test_a_generated_stage_waives_nothing(self) -> None:
         self.develop("a = IntegerField(null=True)")

@@ -123,6 +123,10 @@ class Reviewer(Judge):
             found["unique"] = self.of_removed_key(model, UniqueKey(frozenset([operation.name])))
         if "db_constraint" in found and getattr(old, "db_constraint", False):
             found["db_constraint"] = pre(f"drops the foreign key constraint of {label}", "loosen-constraint")
+        places, new_places = (getattr(field, "decimal_places", None) for field in (old, new))
+        if self._connection.vendor == "sqlite" and places is not None and places < (new_places or 0):
+            why = "on SQLite old code rounds what new code wrote when it saves the row"
+            found["type"] = ambiguous(f"adds decimal places to {label}, and {why}", "change-type")
         return found or {"type": EITHER}
 
     def of_removed_key(self, model: Any, key: UniqueKey) -> Verdict:

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 import django
+from django.db import connection
 
 from .catalog import TYPES
 
@@ -198,6 +199,7 @@ class Developer:
         kind, options = TYPES[one.type], one.options
         for aspect in self._rng.sample(("type", "null", "index", "help", "default"), self._rng.choice((1, 2, 3))):
             if aspect == "type":
+                self.may_ask |= one.type == "decimal" and connection.vendor == "sqlite"  # old code would round
                 one.type = kind.wider or one.type
             elif aspect == "index":
                 if not options.pop("db_index", None):

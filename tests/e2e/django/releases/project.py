@@ -18,8 +18,10 @@ from django.db.migrations.executor import MigrationExecutor
 from .catalog import TYPES
 from .design import APPS, Design
 
+# A default keeps the cast to the type that its column had when it was set.
 SCHEMA = """
-SELECT table_name::text, concat_ws(' ', column_name, udt_name, is_nullable, character_maximum_length, column_default)
+SELECT table_name::text, concat_ws(' ', column_name, udt_name, is_nullable, character_maximum_length,
+  regexp_replace(column_default, '::character varying$', '::text'))
 FROM information_schema.columns WHERE table_schema = current_schema AND table_name ~ '^(depot|fleet)_'
 UNION ALL SELECT relname, pg_get_constraintdef(k.oid) FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid
 WHERE relnamespace = current_schema::regnamespace AND relname ~ '^(depot|fleet)_' ORDER BY 1, 2
