@@ -39,7 +39,7 @@ def backfill(bench: Bench) -> None:
     with Daemon(bench, "backfill") as daemon, Postgres(bench) as postgres:
         for number, shape in enumerate((FILL,) if bench.quick else SHAPES):
             tools = [tool for tool in shape.tools if re.search(bench.only, f"{shape.name}: {tool}")]
-            if PGROLL in tools and not _install_pgroll(bench):
+            if PGROLL in tools and not pgroll_peer.install(bench, "backfill"):
                 tools.remove(PGROLL)
             if not tools:
                 continue
@@ -54,19 +54,6 @@ def backfill(bench: Bench) -> None:
                 _psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
                 _report(bench, shape, tool, results)
     bench.raw["backfill"] = {f"{shape.name}: {tool}": asdict(figures) for (shape, tool), figures in results.items()}
-
-
-def _install_pgroll(bench: Bench) -> bool:
-    """The other lines do not need it."""
-    from tests.e2e.support.tools import InstallError, pgroll
-
-    try:
-        pgroll()
-    except InstallError as error:
-        print(error, file=sys.stderr)
-        bench.line(f"backfill: {PGROLL}", "not measured", "could not be installed")
-        return False
-    return True
 
 
 def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, shape: Shape, tool: str) -> list[object]:

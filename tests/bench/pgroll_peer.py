@@ -5,7 +5,12 @@ It keeps the old and the new form of a table side by side: what changes a column
 """
 
 import json
+import sys
 from pathlib import Path
+
+from figures import Bench
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tools of the end-to-end tests
 
 OPERATIONS = {
     "a column": {"add_column": {"table": "orders", "column": {"name": "note", "type": "text", "nullable": True}}},
@@ -38,6 +43,18 @@ OPERATIONS = {
     },
 }
 COMPLETED = ("a column", "a filled column", "an index")
+
+
+def install(bench: Bench, row: str) -> str | None:
+    """The program's path. The row's other lines do not need it."""
+    from tests.e2e.support.tools import InstallError, pgroll
+
+    try:
+        return pgroll()
+    except InstallError as error:
+        print(error, file=sys.stderr)
+        bench.line(f"{row}: pgroll", "not measured", "could not be installed")
+        return None
 
 
 def preparation(program: str, url: str, directory: Path) -> "list[list[str]]":

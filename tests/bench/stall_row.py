@@ -79,8 +79,9 @@ def split_up(bench: Bench, root: Path) -> tuple[list[str], int]:
 
 def stall(bench: Bench) -> None:
     """What an application waits while its tables are migrated, alone and beside a report that reads them."""
-    from tests.e2e.support.tools import pgroll, tools  # installed once, when they are asked for
+    from tests.e2e.support.tools import tools  # installed once, when it is asked for
 
+    pgroll = pgroll_peer.install(bench, "stall")
     rate, seconds = 300, 3
     alone_for = 2 if bench.quick else 20  # seconds without a migration: who looks for longer sees a longer wait
     with Daemon(bench, "stall") as daemon, Postgres(bench) as postgres:
@@ -146,7 +147,7 @@ def stall(bench: Bench) -> None:
                 "up",
             ],
             "pgroll": lambda database, files, what: pgroll_peer.migration(
-                pgroll(), url(database) + "?sslmode=disable", files[0].parent, what
+                pgroll, url(database) + "?sslmode=disable", files[0].parent, what
             ),
             "django-pg-zero-downtime-migrations": lambda database, files, what: run_django(database, files[0].parent, stalls[what][1]),
             "**Syzygy**": lambda database, files, _: [
@@ -165,7 +166,9 @@ def stall(bench: Bench) -> None:
         def is_measured(tool: str, what: str, beside: str) -> bool:
             if (tool == "nobody") != (what == "nothing") or (tool == CLIENT and what != "a column"):
                 return False
-            if (tool.startswith("django") and not stalls[what][1]) or (tool == "pgroll" and what not in pgroll_peer.OPERATIONS):
+            if (tool.startswith("django") and not stalls[what][1]) or (
+                tool == "pgroll" and not (pgroll and what in pgroll_peer.OPERATIONS)
+            ):
                 return False
             return tool == "nobody" or re.search(bench.only, f"{what}{beside}: {tool}") is not None
 
@@ -181,7 +184,7 @@ def stall(bench: Bench) -> None:
             for file, text in zip(files, texts, strict=True):
                 file.write_text(text)
             if tool == "pgroll":
-                for words in pgroll_peer.preparation(pgroll(), url(database) + "?sslmode=disable", directory):
+                for words in pgroll_peer.preparation(pgroll, url(database) + "?sslmode=disable", directory):
                     run(words)
             command = commands[tool](database, files, what)
             with Process(
