@@ -657,6 +657,12 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         lost = [finding["message"] for finding in findings if finding["rule"] in ("dropped-data", "overwritten-data")]
         self.assertEqual(lost, ["drops column years of table users and all its data"])
 
+    def test_the_database_tells_the_default_of_a_domain(self) -> None:
+        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "CREATE DOMAIN rank AS int DEFAULT 1;\n")
+        self.applies(site)
+        site.write(m0002_change="ALTER TABLE users ADD level rank NOT NULL DEFAULT 2;\nALTER TABLE users ALTER level DROP DEFAULT;\n")
+        self.assertIn("one default for existing rows and another for new ones", self.split(site, "--database", site.database).err)
+
     def test_the_right_to_grant_goes_along(self) -> None:
         site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "DO $$ BEGIN CREATE ROLE \"The Clerk\"; EXCEPTION WHEN duplicate_object THEN NULL; END $$;\n"
                          "GRANT SELECT ON users TO \"The Clerk\" WITH GRANT OPTION;\n")  # fmt: skip

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "db/postgres/connect.h"
+#include "migration/sql/analysis.h"
 
 namespace syzygy::cli {
 namespace {
@@ -18,6 +19,12 @@ struct Close {
   void operator()(PGresult* result) const { PQclear(result); }
 };
 using Rows = std::unique_ptr<PGresult, Close>;
+
+Action default_of(const ObjectName& domain, const std::string& expression) {
+  Action set = analyze_statement(Dialect::kPostgres, "ALTER DOMAIN d SET DEFAULT " + expression).actions.front();
+  set.object = domain;
+  return set;
+}
 
 std::unexpected<Error> unreachable(const std::string& why) {
   std::string line = why;
@@ -90,7 +97,8 @@ JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace)sql";
 constexpr const char* kDomains = R"sql(
 SELECT n.nspname, t.typname,
        b.typname || coalesce(substring(pg_catalog.format_type(t.typbasetype, t.typtypmod) from '\([0-9,]+\)'), ''),
-       t.typnotnull OR EXISTS (SELECT FROM pg_catalog.pg_constraint o WHERE o.contypid = t.oid)
+       t.typnotnull OR EXISTS (SELECT FROM pg_catalog.pg_constraint o WHERE o.contypid = t.oid),
+       t.typdefault
 FROM pg_catalog.pg_type t
 JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
 JOIN pg_catalog.pg_type b ON b.oid = t.typbasetype
@@ -225,8 +233,10 @@ Result<Catalogue> read_catalogue(const std::string& database_url, const std::str
                                     .computed_from = split(text(indexes, row, 6))});
   }
   for (int row = 0; row < PQntuples(domains.get()); ++row) {
-    catalogue.schema.add_domain({ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)},
-                                text(domains, row, 2), yes(domains, row, 3));
+    const ObjectName domain{ObjectKind::kDomain, text(domains, row, 0), text(domains, row, 1)};
+    catalogue.schema.add_domain(domain, text(domains, row, 2), yes(domains, row, 3));
+    if (const std::string value = text(domains, row, 4); !value.empty())
+      catalogue.schema.apply(default_of(domain, value));
   }
   for (int row = 0; row < PQntuples(grants.get()); ++row) {
     Action grant;
