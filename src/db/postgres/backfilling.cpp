@@ -152,8 +152,12 @@ Sql<Rows> PostgresBackfilling::read(const std::string& settings, const Query& qu
   return std::move(all->front());
 }
 
+// What one batch reads of a joined table is cached for the next. With the cost of a disk seek, the planner would rather
+// hash the whole table for each batch than look up a few hundred rows.
 Sql<void> PostgresBackfilling::apply_settings(const std::string& settings, bool by_index) {
-  return db_.write({settings + (by_index ? ", pg_catalog.set_config('enable_seqscan', 'off', true)" : "")});
+  return db_.write({fmt::format(
+      "{}, pg_catalog.set_config({}, true)", settings,
+      by_index ? "'enable_seqscan', 'off'" : "'random_page_cost', pg_catalog.current_setting('seq_page_cost')")});
 }
 
 // A shorter timeout that the URL sets remains.
