@@ -1,7 +1,9 @@
 """The credentials for the target database: short-lived passwords, mounted password files, and the system's certificate authorities."""
 
 import os
+import pty
 import signal
+import subprocess
 import unittest
 from contextlib import closing
 from pathlib import Path
@@ -55,6 +57,17 @@ class DatabaseSecretsTest(unittest.TestCase):
         self.assertEqual(ended.code, 0, ended.err)
         linted = syzygy("lint", self.site.dir, "--database", self.url, "--password-command", command)
         self.assertEqual(linted.code, 0, linted.out + linted.err)
+
+    def test_a_command_that_prompts_is_not_repeated_at_a_terminal(self) -> None:
+        runs = Path(self.site.dir, "runs")
+        migrate = [os.environ["SYZYGY"], "migrate", "--local", "--database", self.url, "--dir", self.site.dir]
+        terminals = pty.openpty()
+        for end in terminals:
+            self.addCleanup(os.close, end)
+        ended = subprocess.run(
+            [*migrate, "--password-command", f"echo ran >> {runs}; read code < /dev/tty"], stderr=terminals[1], timeout=120, check=False
+        )
+        self.assertEqual((ended.returncode, runs.read_text()), (DATABASE_ERROR, "ran\n"))
 
     def test_a_failing_command_is_named_without_its_output(self) -> None:
         failed = self.plan(self.url, "--password-command", "echo spring; echo 'not logged in' >&2; exit 3")

@@ -3,6 +3,7 @@
 #include <libpq-fe.h>
 #include <netdb.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cctype>
@@ -276,7 +277,9 @@ Error to_error(const PostgresAddress& address, const NotConnected& why) {
   }
   error.metadata = {{"database", address.place}};
   if (why.state == "3D000") error.metadata["missing"] = "true";
-  if (soon) error.retry_after = kLookAgain;
+  // In a pipeline, a token service may recover. At a terminal, the user most likely has to log in to it.
+  const bool needs_user = why.no_password && ::isatty(STDERR_FILENO) != 0;
+  if (soon && !needs_user) error.retry_after = kLookAgain;
   return error;
 }
 
