@@ -24,6 +24,10 @@ from .exemptions import Exemptions
 
 _MIGRATOR = Migrator("postgres", "UTC", "ISO, MDY")
 _STATEMENTS_OF_EACH_RELEASE = 15
+# The applications name their keys, which a sequence must not reach.
+_SKIP_GENERATED_KEYS = """
+SELECT setval(seqrelid, far) FROM pg_sequence, least(seqmax / 2, 1000000000) AS far
+WHERE far > greatest(seqmin, pg_sequence_last_value(seqrelid))"""
 _FIRST_NUMBER = 1000  # above the ids that migrations insert
 
 
@@ -98,6 +102,7 @@ class _Trial:
         self._script = as_one_transaction(original)
         self._outcome = Outcome(original.name)
         self._codes: list[Code] = []
+        databases.current.client.execute(_SKIP_GENERATED_KEYS)
         self._old = self._code(databases.current, is_old=True)
         self._fill_tables()
         self._migrated = self._migrate_copy()
