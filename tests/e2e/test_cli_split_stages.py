@@ -30,8 +30,6 @@ class StagesTest(SplitFilesTest):
     def test_replaced_foreign_key(self) -> None:
         self.split(
             "ALTER TABLE parts DROP CONSTRAINT owned, ADD CONSTRAINT owned FOREIGN KEY (item) REFERENCES items (id) ON DELETE RESTRICT;",
-            "--stage",
-            "post_deploy",
             base=ITEMS + ROWS + "CREATE TABLE parts (item int CONSTRAINT owned REFERENCES items (id) ON DELETE CASCADE);",
         )
         self.migrate("--pre-deploy")

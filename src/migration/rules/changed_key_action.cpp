@@ -7,7 +7,8 @@
 namespace syzygy {
 namespace {
 
-// Whether the key's tables and columns remain, without a key that acts as it did.
+// Whether the key's tables and columns remain, without a key that acts as it did. One without an action only rejects
+// more, like any new constraint.
 bool acts_differently(const Schema& after, const ObjectName& name, const KnownConstraint& dropped) {
   const KnownTable* table = after.find_table(name);
   if (table == nullptr || after.kind_of(name) != ObjectKind::kTable || !after.exists(dropped.other)) return false;
@@ -16,7 +17,7 @@ bool acts_differently(const Schema& after, const ObjectName& name, const KnownCo
   return std::ranges::none_of(table->constraints, [&](const auto& named) {
     const KnownConstraint& key = named.second;
     return key.columns == dropped.columns && same_object(key.other, dropped.other) &&
-           key.on_delete == dropped.on_delete;
+           (key.on_delete == dropped.on_delete || key.on_delete.empty());
   });
 }
 
@@ -45,17 +46,20 @@ const Rule kChangedKeyAction{
     .despite_stage = true,
     .triggers =
         "A foreign key with ON DELETE CASCADE, SET NULL or SET DEFAULT is dropped, its columns remain, and no key "
-        "with the same action replaces it.",
+        "with the same action, RESTRICT or NO ACTION replaces it.",
     .why =
         "Both releases meet the same key. Either old code leaves rows that it expects to go, or new code deletes rows "
         "that it expects to stay.",
     .safe = "First release code that changes the referring rows itself before it deletes. Then change the key.",
-    .fires = {{.sql = R"sql(ALTER TABLE orders DROP CONSTRAINT buyer,
-  ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE RESTRICT NOT VALID)sql",
-               .before = kCascadingKey,
-               .breaks = "DELETE FROM customers WHERE id = 1"}},
+    .fires = {{.sql = "ALTER TABLE orders DROP CONSTRAINT buyer", .before = kCascadingKey, .breaks = R"sql(DO $$ BEGIN
+  DELETE FROM customers WHERE id = 1;
+  ASSERT NOT EXISTS (SELECT FROM orders WHERE customer_id = 1);
+END $$)sql"}},
     .silent = {{.sql = R"sql(ALTER TABLE orders DROP CONSTRAINT buyer,
   ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE CASCADE NOT VALID)sql",
+                .before = kCascadingKey},
+               {.sql = R"sql(ALTER TABLE orders DROP CONSTRAINT buyer,
+  ADD CONSTRAINT buyer FOREIGN KEY (customer_id) REFERENCES customers ON DELETE RESTRICT NOT VALID)sql",
                 .before = kCascadingKey}},
     .check = check_changed_key_action,
 };

@@ -67,8 +67,10 @@ def old_code_actions(change: Change) -> Collection[Action]:
 
 
 def new_code_actions(change: Change, old: Schema) -> Collection[Action]:
-    """A foreign key that is not yet enforced has no ON DELETE action either. Its validation reports the orphans."""
-    return _without_changed_shape(change, set(Action) - (set() if old.parents else {Action.DELETE_PARENT}))
+    """A foreign key that is not yet enforced has no ON DELETE action either. Its validation reports the orphans. Until a
+    RESTRICT is enforced, the earlier action applies."""
+    is_enforced = old.parents and "ON DELETE RESTRICT" not in change.sql
+    return _without_changed_shape(change, set(Action) - (set() if is_enforced else {Action.DELETE_PARENT}))
 
 
 def _without_changed_shape(change: Change, actions: set[Action]) -> set[Action]:
