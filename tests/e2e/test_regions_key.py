@@ -61,7 +61,7 @@ class PostDeploy(ShopTest):
         self.pre_deploy("eu", "v2")
 
     def test_the_last_vote_applies(self):
-        self.assertEqual(self.post_deploy("eu", "v2", "pending", "Waiting for ap, us", "A later run")["pending"], ["0003"])
+        self.assertEqual(self.post_deploy("eu", "v2", "pending", "Waiting for regions ap, us", "A later run")["pending"], ["0003"])
         self.post_deploy("us", "v2", "pending")
         self.assertEqual(self.post_deploy("ap", "v2", "applied")["pending"], [])
         self.post_deploy("eu", "v2", "nothing_pending")
@@ -94,7 +94,7 @@ class PostDeploy(ShopTest):
         self.ends(2, self.shop.run("eu", "v2", "migrate", "--post-deploy", SYZYGY_RELEASE=""), "--release is required")
         self.shop.instance("eu", "v2")
         self.stop(old)
-        self.post_deploy("eu", "v2", "pending", "Waiting for us")
+        self.post_deploy("eu", "v2", "pending", "Waiting for region us")
         self.ends(0, self.shop.run("us", "v2", "presence", "exempt", "us", "--for", "1h", "--reason", "scaled to zero"))
         self.post_deploy("us", "v2", "applied")
 
