@@ -970,11 +970,15 @@ TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
   PostgresServer own;
   TargetOptions options = quick();
   options.tell_after = Duration{200};
-  auto target = prepared(own.url(own.create_database(), "secretive:hidden%20words"), options);
+  const std::filesystem::path token = own.directory() / "token";
+  std::ofstream(token) << "hidden words";
+  options.password_command = "cat " + token.string();
+  auto target = prepared(own.url(own.create_database(), "secretive"), options);
   const RunInfo run = run_info(1);
   claimed(*target, run);
   Heard heard;
   own.sql("postgres", "alter role secretive password 'other words'");
+  std::ofstream(token) << "other words";
   std::stop_source stop;
   std::jthread stopper([&] {
     eventually([&] { return heard.has(Progress::Kind::kWaiting, "still running after "); });
