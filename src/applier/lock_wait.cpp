@@ -168,7 +168,7 @@ std::optional<Blocker> GuardedTarget::holder(const Refused& refused, const Plann
 }
 
 bool GuardedTarget::retries(const Context& context, Refused& refused, Waiting& waiting, Duration took) {
-  if (refused.error.kind != SqlError::Kind::kLockTimeout && refused.error.kind != SqlError::Kind::kGaveWay)
+  if (refused.error.kind != SqlError::Kind::kLockTimeout && refused.error.kind != SqlError::Kind::kYielded)
     return false;
   if (refused.error.origin && !waiting.found.empty()) {
     const Origin& origin = *refused.error.origin;
@@ -193,7 +193,7 @@ void GuardedTarget::explain_lock_timeout(Refused& refused, const PlannedStep& st
   const std::string tried = std::to_string(waiting.attempts) +
                             (waiting.attempts == 1 ? " attempt in " : " attempts in ") + in_words(waiting.endured) +
                             ", the limit set by --lock-patience";
-  if (refused.error.kind == SqlError::Kind::kGaveWay) {
+  if (refused.error.kind == SqlError::Kind::kYielded) {
     refused.error.words =
         "every attempt was cancelled because it blocked other sessions for longer than --yield-after " +
         in_words(options_.yield_after) + " (" + tried +
@@ -207,7 +207,7 @@ void GuardedTarget::explain_lock_timeout(Refused& refused, const PlannedStep& st
 
 bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& step, Waiting& waiting,
                                   const OnProgress& progress, const std::stop_token& stop) {
-  const bool gave_way = refused.error.kind == SqlError::Kind::kGaveWay;
+  const bool gave_way = refused.error.kind == SqlError::Kind::kYielded;
   const bool briefly = waiting.limit.count() > 0 && waiting.limit < options_.lock_timeout;
   const bool in_passing = !gave_way && (briefly || db_->table_locking() == nullptr);
   ++waiting.attempts;
@@ -226,7 +226,7 @@ bool GuardedTarget::wait_for_lock(const Refused& refused, const PlannedStep& ste
     if (refused.error.state == "40P01") why = "rolled back after a deadlock";
     if (refused.error.state == "40001") why = "the transaction conflicted with a concurrent one";
     if (gave_way) why = "yielded to the sessions that it blocked";
-    tell(progress, {.kind = gave_way ? Progress::Kind::kGaveWay : Progress::Kind::kLockTimeout,
+    tell(progress, {.kind = gave_way ? Progress::Kind::kYielded : Progress::Kind::kLockTimeout,
                     .text = why + (by ? ", held by " + by->session : "") + ": " + what + "; attempt " +
                             std::to_string(waiting.attempts + 1) + " in " + std::to_string(delay.count()) + " ms" +
                             time_left(waiting),

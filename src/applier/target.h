@@ -49,7 +49,7 @@ struct Progress {
     kReconnecting,  // the connection is lost; trying again
     kWaiting,       // a statement is still running, or the server does not answer
     kWorking,       // a statement's progress and blockers; too frequent for a log
-    kGaveWay,       // a statement yielded to the sessions that it blocked; it is rolled back and retried
+    kYielded,       // a statement yielded to the sessions that it blocked; it is rolled back and retried
     kWarning,       // a protection is unavailable, or a statement may not do what it says; not for the daemon
     kBackfill,      // the state of `backfill`; `text` is empty unless it belongs in a log
   };

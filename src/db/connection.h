@@ -39,7 +39,7 @@ struct SqlError {
     kRights,       // ... for lack of a privilege
     kReadOnly,     // ... because it is a standby or a read-only file
     kLockTimeout,  // a lock timeout, deadlock or serialization failure: the transaction can be retried
-    kGaveWay,      // cancelled in favour of the sessions that it blocked: likewise
+    kYielded,      // cancelled in favour of the sessions that it blocked: likewise
     kCancelled,    // cancelled on request
     kLost,         // the connection is gone, and the outcome of the statement is unknown
     kUnmet,        // the condition of require() was false

@@ -58,7 +58,7 @@ Error to_error(const SqlError& error, Driver& driver, std::string_view doing) {
       otherwise = "The database is read-only. Set --database to one that accepts writes.";
       break;
     case SqlError::Kind::kCancelled:
-    case SqlError::Kind::kGaveWay:
+    case SqlError::Kind::kYielded:
     case SqlError::Kind::kUnmet:
     case SqlError::Kind::kRefused:
       break;

@@ -29,7 +29,7 @@ v1::StepProgress::Kind kind_of(const migration::Progress& progress) {
     case ProgressKind::kStatement:
     case ProgressKind::kTerminated:
     case ProgressKind::kIndexDropped:
-    case ProgressKind::kGaveWay:
+    case ProgressKind::kYielded:
     case ProgressKind::kBackfill:
       break;
   }

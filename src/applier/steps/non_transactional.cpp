@@ -178,7 +178,7 @@ std::expected<void, GuardedTarget::Refused> GuardedTarget::run_unit(const Contex
     if (done) return {};
 
     Refused& refused = done.error();
-    if (patient && refused.error.kind == SqlError::Kind::kGaveWay) {
+    if (patient && refused.error.kind == SqlError::Kind::kYielded) {
       refused.error = {SqlError::Kind::kLockTimeout,
                        "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock",
                        "55P03", 0};

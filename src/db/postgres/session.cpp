@@ -393,7 +393,7 @@ Sql<void> PostgresSession::exchange(const std::function<int()>& send, Replies& r
   if (done) {
     latency_ = std::min(latency_.value_or(Duration::max()), since(began));
   } else if (wait != nullptr && done.error().state == "57014") {  // also the state of a statement_timeout
-    if (gives_way_) done.error().kind = SqlError::Kind::kGaveWay;
+    if (gives_way_) done.error().kind = SqlError::Kind::kYielded;
     if (wait->options.stop.stop_requested()) done.error().kind = SqlError::Kind::kCancelled;
   }
   return done;

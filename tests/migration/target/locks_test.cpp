@@ -234,7 +234,7 @@ TEST_F(Locks, ItGivesWayToThoseBehindItAndComesAgain) {
   }));
   EXPECT_EQ(value("select count(*) from a"), "0");  // which is answered, though the migration is not over
   EXPECT_FALSE(over_);
-  EXPECT_TRUE(eventually([&] { return heard_.count(Said::kGaveWay) >= 1; }));
+  EXPECT_TRUE(eventually([&] { return heard_.count(Said::kYielded) >= 1; }));
   sql("insert into go values (1)");
   migration.join();
   EXPECT_EQ(done_, "applied");
@@ -283,7 +283,7 @@ TEST_F(Locks, AProcedureIsNotStoppedForThoseBehindIt) {
   sql("insert into go values (1)");
   migration.join();
   EXPECT_EQ(done_, "applied");
-  EXPECT_EQ(heard_.count(Said::kGaveWay), 0);
+  EXPECT_EQ(heard_.count(Said::kYielded), 0);
 }
 
 // ---- how far it is
