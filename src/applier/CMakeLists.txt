@@ -1,9 +1,12 @@
 syzygy_library(syzygy_applier
-  adopt.cpp applier.cpp apply.cpp claim.cpp compare.cpp ddl_guard.cpp failure.cpp guarded_target.cpp lock_wait.cpp progress.cpp
-  record_by_hand.cpp repeat.cpp replicas.cpp settle.cpp statements.cpp target.cpp transaction.cpp
-  emptied_schema.cpp new_table.cpp
+  applier.cpp catalog.cpp compare.cpp diagnosis.cpp emptied_schema.cpp guarded_target.cpp progress.cpp repeat.cpp replicas.cpp setup.cpp
+  statements.cpp target.cpp target_session.cpp tool_sessions.cpp
   backfill/control.cpp backfill/key_choice.cpp backfill/key_cursor.cpp backfill/loop.cpp backfill/pace.cpp backfill/page_cursor.cpp
   backfill/throttle.cpp backfill/worker.cpp
-  steps/backfill.cpp steps/legacy_swap.cpp steps/non_transactional.cpp steps/transactional.cpp steps/validation.cpp
-  catalog.cpp local_steps.cpp)
+  execution/failure.cpp execution/lock_waiter.cpp execution/reporter.cpp execution/runner.cpp
+  fence/break_glass.cpp fence/claimer.cpp fence/ddl_guard.cpp fence/fence_row.cpp fence/settler.cpp
+  history/adopter.cpp history/editor.cpp history/errors.cpp history/local_steps.cpp history/reader.cpp history/tool_history.cpp
+  history/writer.cpp
+  steps/backfill_run.cpp steps/keyed_backfill.cpp steps/legacy_swap.cpp steps/non_transactional.cpp steps/operation.cpp
+  steps/paged_backfill.cpp steps/statement_sender.cpp steps/transactional.cpp steps/unit_runner.cpp steps/validation.cpp steps/validator.cpp)
 target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite)

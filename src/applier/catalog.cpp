@@ -1,7 +1,6 @@
-// catalog.cpp - what planning needs to know about the target's schema.
-#include <utility>
+#include "applier/catalog.h"
 
-#include "applier/guarded_target.h"
+#include <utility>
 
 namespace syzygy::migration {
 namespace {
@@ -19,14 +18,14 @@ Sql<std::vector<std::string>> read_first_column(Driver& db, const Query& query) 
 
 }  // namespace
 
-Result<std::vector<std::string>> GuardedTarget::definitions() {
-  return reading<std::vector<std::string>>("read the schema",
-                                           [&] { return read_first_column(*db_, db_->definitions()); });
+Result<std::vector<std::string>> CatalogReader::definitions() {
+  return session_.with_retries<std::vector<std::string>>("read the schema",
+                                                         [&] { return read_first_column(db_, db_.definitions()); });
 }
 
-Result<std::string> GuardedTarget::default_schema() {
-  const auto names = reading<std::vector<std::string>>("read the search path",
-                                                       [&] { return read_first_column(*db_, db_->default_schema()); });
+Result<std::string> CatalogReader::default_schema() {
+  const auto names = session_.with_retries<std::vector<std::string>>(
+      "read the search path", [&] { return read_first_column(db_, db_.default_schema()); });
   if (!names) return std::unexpected(names.error());
   return names->front();
 }

@@ -64,7 +64,7 @@ Result<std::unique_ptr<Target>> open_target(const std::string& url, const Target
   auto replicas = Replicas::open(options);
   if (!replicas) return std::unexpected(replicas.error());
   if (auto checked = replicas->check(**driver); !checked) return std::unexpected(checked.error());
-  return std::make_unique<GuardedTarget>(std::move(*driver), std::move(*replicas), options);
+  return make_guarded_target(std::move(*driver), std::move(*replicas), options);
 }
 
 std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions& options) {
@@ -72,7 +72,7 @@ std::vector<Finding> diagnose_target(const std::string& url, const TargetOptions
   if (!driver) return {{"database", false, driver.error().message, "syzygy doctor --database postgresql://…"}};
   auto replicas = Replicas::open(options);
   if (!replicas) return {{"replica", false, replicas.error().message, ""}};
-  return GuardedTarget(std::move(*driver), std::move(*replicas), options).diagnose();
+  return make_guarded_target(std::move(*driver), std::move(*replicas), options)->diagnose();
 }
 
 std::optional<Error> refuses_unadopted(const Snapshot& snapshot, const std::vector<KnownStep>& directory,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -94,7 +95,21 @@ class StepLocking {
   virtual Sql<std::optional<Blocker>> writer() = 0;
 };
 
-class Backfilling;  // backfilling.h
+// The errors that callers treat specially, whatever codes a database has for them.
+enum class ErrorClass : std::uint8_t {
+  kOther,
+  kDeadlock,
+  kDuplicateObject,  // a table, column, schema, function or other object exists already
+  kInsufficientPrivilege,
+  kInvalidData,    // a value does not convert, or a row violates a constraint
+  kQueryCanceled,  // by a statement timeout or an operator
+  kRaised,         // by a trigger or another routine
+  kSerializationFailure,
+  kUndefinedTable,
+};
+
+class Backfilling;   // backfilling.h
+class SplitSupport;  // split_support.h
 
 class Driver : public Connection, public SqlSyntax, public Catalog, public StepLocking {
  public:
@@ -105,6 +120,14 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   virtual Visibility* visibility() { return nullptr; }
   virtual DdlGuarding* ddl_guarding() { return nullptr; }
   virtual Replication* replication() { return nullptr; }
+  virtual SplitSupport* split_support() { return nullptr; }
+
+  // Of a SqlError::state. A database without such codes has only kOther.
+  [[nodiscard]] virtual ErrorClass classify(std::string_view /*state*/) const { return ErrorClass::kOther; }
+  // The error for a lock wait that the client has ended, as if the database had.
+  [[nodiscard]] virtual SqlError lock_timeout_error(std::string message) const {
+    return {SqlError::Kind::kLockTimeout, std::move(message), "", 0};
+  }
 
   // Commands that fix the error, or "". REQUIRES: no transaction, because it may query the database.
   virtual std::string advice(const SqlError& error) = 0;

@@ -1,22 +1,20 @@
-// control.cpp - lists backfills, and pauses, resumes and cancels them. Every batch checks the row that this changes, so
-// it needs neither the daemon nor the fence.
-#include <utility>
+#include "applier/backfill/control.h"
 
-#include "applier/guarded_target.h"
 #include "base/name.h"
 
 namespace syzygy::migration {
 
-Result<std::vector<BackfillRecord>> GuardedTarget::backfills() {
-  return reading<std::vector<BackfillRecord>>("read the backfills", [&]() -> Sql<std::vector<BackfillRecord>> {
-    const auto exists = backfills_.exists();
-    if (!exists) return std::unexpected(exists.error());
-    return *exists ? backfills_.all() : std::vector<BackfillRecord>{};
-  });
+Result<std::vector<BackfillRecord>> BackfillController::backfills() {
+  return session_.with_retries<std::vector<BackfillRecord>>(
+      "read the backfills", [&]() -> Sql<std::vector<BackfillRecord>> {
+        const auto exists = backfills_.exists();
+        if (!exists) return std::unexpected(exists.error());
+        return *exists ? backfills_.all() : std::vector<BackfillRecord>{};
+      });
 }
 
-Result<void> GuardedTarget::control_backfill(const StepId& id, const BackfillDecision& decision) {
-  const auto found = reading<bool>("change backfill " + printable(id.value), [&]() -> Sql<bool> {
+Result<void> BackfillController::control_backfill(const StepId& id, const BackfillDecision& decision) {
+  const auto found = session_.with_retries<bool>("change backfill " + printable(id.value), [&]() -> Sql<bool> {
     const auto exists = backfills_.exists();
     if (!exists || !*exists) return exists;
     auto seen = backfills_.incomplete(id);
@@ -29,7 +27,7 @@ Result<void> GuardedTarget::control_backfill(const StepId& id, const BackfillDec
     record.changed_by = decision.who;
     record.reason = decision.reason;
     const std::string_view verb = decision.control == BackfillControl::kRun ? "resume" : to_string(decision.control);
-    auto done = db_->begin_write();
+    auto done = db_.begin_write();
     if (done) done = backfills_.write_control(record);
     if (done) {
       done = ledger_.write_audit({"backfill " + std::string(verb), record.step.id,
@@ -38,14 +36,14 @@ Result<void> GuardedTarget::control_backfill(const StepId& id, const BackfillDec
                                       (decision.accept_edit ? "; an edited statement may continue there" : ""),
                                   decision.who, decision.reason, Instant{}, record.token});
     }
-    if (done) done = db_->commit();
+    if (done) done = db_.commit();
     if (!done) return std::unexpected(done.error());
     return true;
   });
   if (!found) return std::unexpected(found.error());
   if (*found) return {};
   return failure(ErrorCode::kNotFound, "BACKFILL_UNKNOWN",
-                 describe() + " has no incomplete backfill " + printable(id.value) +
+                 db_.describe() + " has no incomplete backfill " + printable(id.value) +
                      ". To list the backfills, run: " + suggest(suggested::kBackfillStatus, options_.command_flags));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "applier/progress.h"
 #include "base/escaping.h"
 #include "db/backfilling.h"
 
@@ -19,31 +20,27 @@ std::string waiting_reason(const BackfillRecord& record) {
 }
 
 // An operator's cancellation, or a shorter timeout in the URL, has the same state but comes earlier.
-bool has_overrun(const Batch& batch, const SqlError& error, Duration took) {
-  constexpr std::string_view kQueryCanceled = "57014";
+bool has_overrun(const Driver& db, const Batch& batch, const SqlError& error, Duration took) {
   return batch.time_max && took >= *batch.time_max && error.kind == SqlError::Kind::kRefused &&
-         error.state == kQueryCanceled;
+         db.classify(error.state) == ErrorClass::kQueryCanceled;
 }
 
 Micros micros_since(Steady::time_point start) { return std::chrono::duration_cast<Micros>(Steady::now() - start); }
 
 }  // namespace
 
-GuardedTarget::BackfillLoop::BackfillLoop(GuardedTarget& target, const Context& context, BackfillRecord& record,
-                                          BackfillCursor& cursor, Setup setup)
-    : target_(target),
-      db_(*target.db_),
-      context_(context),
+BackfillLoop::BackfillLoop(StepRunner& runner, BackfillRecord& record, BackfillCursor& cursor, Setup setup)
+    : runner_(runner),
       record_(record),
       cursor_(cursor),
       setup_(std::move(setup)),
       deadline_(setup_.time_max),
-      heard_(target.run_options(context, setup_.what, YieldPolicy::kNever)),
-      signals_(db_, target.ledger_, target.options_.backfill, in_background()),
-      size_(cursor.limits(), target.options_.backfill.batch_time),
-      tell_at_(target.options_.tell_after) {}
+      callbacks_(runner.reporter().run_options(context_, setup_.what, YieldPolicy::kNever)),
+      signals_(db_, runner.session().ledger(), options_.backfill, in_background()),
+      size_(cursor.limits(), options_.backfill.batch_time),
+      report_at_(options_.tell_after) {}
 
-GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::run() {
+BackfillLoop::Ending BackfillLoop::run() {
   if (record_.done > 0) {
     report(context_.progress, Progress::Kind::kNotice,
            "resuming at " + std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " +
@@ -52,17 +49,17 @@ GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::run() {
   Ending ending = loop();
   const auto* end = std::get_if<BackfillEnd>(&ending);
   if (end != nullptr && *end == BackfillEnd::kComplete) {
-    target_.step_.reached = cursor_.is_current();
+    runner_.pin_progress(cursor_.is_current());
   } else {
     release(ending);
   }
   return ending;
 }
 
-GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::loop() {
+BackfillLoop::Ending BackfillLoop::loop() {
   for (;;) {
     if (context_.stop.stop_requested()) return ApplyResult{Cancelled{false}};
-    if (!waiting_) waiting_.emplace(target_.options_, LockRequest{});
+    if (!waiter_) waiter_.emplace(runner_.lock_waiter());
     const auto began = Steady::now();
     Turn taken = turn();
     if (!taken) db_.rollback();
@@ -73,27 +70,28 @@ GuardedTarget::BackfillLoop::Ending GuardedTarget::BackfillLoop::loop() {
     }
     if (taken.error().kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
     size_.conflicted();
-    Refused refused = refusal(std::move(taken.error()), setup_.index, "the history update");
-    if (!target_.retries(context_, refused, *waiting_, since(began))) {
+    Rejection refused = rejection_of(std::move(taken.error()), setup_.index, "the history update");
+    if (!waiter_->retries(refused, since(began))) {
       if (refused.error.kind == SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
-      return target_.result_of(refused, context_.step, Left::kResumes);
+      return runner_.result_of(refused, Leftover::kResumes);
     }
   }
 }
 
-GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::turn() {
+BackfillLoop::Turn BackfillLoop::turn() {
   const bool paused = record_.control == BackfillControl::kPause;
   if (record_.control == BackfillControl::kCancel) return Ending{BackfillEnd::kCancelled};
   if (paused && in_background()) return Ending{BackfillEnd::kUnavailable};  // others may be queued
   if (deadline_.over()) return Ending{BackfillEnd::kStopped};
-  waiting_->limit = target_.options_.lock_timeout;
+  waiter_->set_limit(options_.lock_timeout);
   const activity::Throttle before = record_.throttle.by;
   if (!paused && (!signals_valid_ || signals_valid_->over())) {
     auto throttle = signals_.read();
     if (!throttle) return std::unexpected(throttle.error());
     record_.throttle = std::move(*throttle);
     signals_valid_.emplace(signals_.interval());
-    if (!record_.throttle.warning.empty()) target_.warn_once(context_.progress, shown(record_.throttle.warning));
+    if (!record_.throttle.warning.empty())
+      runner_.reporter().warn_once(context_.progress, shown(record_.throttle.warning));
   }
   if (before != record_.throttle.by || since(committed_) >= kHeartbeatEvery) {
     if (auto alive = commit(nullptr); !alive) return std::unexpected(alive.error());
@@ -106,35 +104,35 @@ GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::turn() {
   return std::nullopt;
 }
 
-GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::run_batch() {
+BackfillLoop::Turn BackfillLoop::run_batch() {
   auto batch = cursor_.next(size_.next());
   if (!batch) return std::unexpected(batch.error());
   if (!*batch) return Ending{BackfillEnd::kComplete};
   Batch& next = **batch;
   if (!next.waits_long) {
-    waiting_->limit = kRowWait;
+    waiter_->set_limit(kRowWait);
     next.time_max = size_.time_max();
   }
   const auto began = Steady::now();
   if (auto done = commit(&next); !done) {
-    if (!has_overrun(next, done.error(), since(began))) return std::unexpected(done.error());
+    if (!has_overrun(db_, next, done.error(), since(began))) return std::unexpected(done.error());
     db_.rollback();
     size_.overran();
     return std::nullopt;
   }
   const Micros took = micros_since(began);
-  waiting_.reset();
+  waiter_.reset();
   size_.committed(took, db_.latency());
   announce();
 
   // Leaves time for other queries, the standbys and claimers. With a single writer, the application polls for the
   // lock, and needs a gap that it will not miss.
-  const Duration worked = std::min(std::chrono::ceil<Duration>(took), target_.options_.backfill.batch_time);
+  const Duration worked = std::min(std::chrono::ceil<Duration>(took), options_.backfill.batch_time);
   static_cast<void>(pause(std::max(Duration{1}, db_.table_locking() == nullptr ? worked : worked / 8), context_.stop));
   return std::nullopt;
 }
 
-Sql<void> GuardedTarget::BackfillLoop::commit(const Batch* batch) {
+Sql<void> BackfillLoop::commit(const Batch* batch) {
   BackfillRecord after = record_;
   RateMeter rate = rate_;
   const auto now = Steady::now();
@@ -146,22 +144,22 @@ Sql<void> GuardedTarget::BackfillLoop::commit(const Batch* batch) {
     // The first batch alone would suggest that it takes no time.
     if (measured_ != began_) after.rate = rate.per_second();
   }
-  const Body body = [&](const RunOptions& waits) {
-    auto done = setup_.recorded ? target_.backfills_.require_worker(record_) : Sql<void>{};
+  const TransactionBody body = [&](const RunOptions& waits) {
+    auto done = setup_.recorded ? backfills_.require_worker(record_) : Sql<void>{};
     if (done) done = db_.require(cursor_.is_current());
-    if (done && setup_.recorded) done = target_.backfills_.write_progress(after);
+    if (done && setup_.recorded) done = backfills_.write_progress(after);
     if (batch == nullptr) return done;
-    if (done && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(waiting_->limit);
+    if (done && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(waiter_->limit());
     if (done && batch->time_max) done = db_.backfilling().limit_statement_time(*batch->time_max);
     return done ? cursor_.submit(*batch, setup_.index, waits) : done;
   };
-  const Transaction transaction{.points = {"target_batch_before_commit", "target_batch_after_commit"},
-                                .left = Left::kResumes,
-                                .guard = setup_.guard,
-                                .what = setup_.what,
-                                .flushes = false};
-  const RunOptions waits = target_.run_options(context_, setup_.what, YieldPolicy::kNever);
-  if (auto done = target_.one_attempt(context_, transaction, waits, body); !done) return done;
+  const TransactionSpec transaction{.kill_points = {"target_batch_before_commit", "target_batch_after_commit"},
+                                    .left = Leftover::kResumes,
+                                    .guard = setup_.guard,
+                                    .what = setup_.what,
+                                    .flushes = false};
+  const RunOptions waits = runner_.reporter().run_options(context_, setup_.what, YieldPolicy::kNever);
+  if (auto done = runner_.attempt(transaction, waits, body); !done) return done;
   committed_ = Steady::now();
   if (batch == nullptr) return {};
   record_ = std::move(after);
@@ -171,9 +169,9 @@ Sql<void> GuardedTarget::BackfillLoop::commit(const Batch* batch) {
 }
 
 // Most often an operator has paused, resumed or cancelled the backfill.
-GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::explain_unmet() {
+BackfillLoop::Turn BackfillLoop::explain_unmet() {
   if (setup_.recorded) {
-    const auto seen = target_.backfills_.incomplete(record_.step.id);
+    const auto seen = backfills_.incomplete(record_.step.id);
     if (!seen) return std::unexpected(seen.error());
     if (*seen && (*seen)->incarnation == record_.incarnation && (*seen)->revision > record_.revision) {
       record_.revision = (*seen)->revision;
@@ -184,19 +182,19 @@ GuardedTarget::BackfillLoop::Turn GuardedTarget::BackfillLoop::explain_unmet() {
     }
   }
   if (in_background()) return Ending{BackfillEnd::kUnavailable};
-  auto result = target_.explain_unmet(context_, setup_.guard);
+  auto result = runner_.explain_unmet(setup_.guard);
   if (!result) return std::unexpected(result.error());
   return Ending{std::move(*result)};
 }
 
-void GuardedTarget::BackfillLoop::announce() {
+void BackfillLoop::announce() {
   std::string line;
   const std::string reason = waiting_reason(record_);
   // The same signal gives other numbers each time, and one near its limit comes and goes.
   const std::string kind =
       record_.control == BackfillControl::kPause ? reason : std::string(throttle_name(record_.throttle.by));
-  if (!reason.empty() && (kind != reason_told_ || reason_fresh_->over())) {
-    reason_told_ = kind;
+  if (!reason.empty() && (kind != reason_reported_ || reason_fresh_->over())) {
+    reason_reported_ = kind;
     reason_fresh_.emplace(kTellEveryMost);
     line = "waiting: " + shown(reason);
   }
@@ -210,20 +208,20 @@ void GuardedTarget::BackfillLoop::announce() {
   seen.done = record_.percent() / 100;
   seen.phase =
       std::string(record_.unit()) + " " + std::to_string(record_.done) + " of " + std::to_string(record_.total);
-  heard_.on_seen(seen);
+  callbacks_.on_seen(seen);
   const Duration worked = since(began_);
-  if (worked < tell_at_) return;
-  tell_at_ = worked + std::min(worked, kTellEveryMost);
-  heard_.on_waiting(worked, true);
+  if (worked < report_at_) return;
+  report_at_ = worked + std::min(worked, kTellEveryMost);
+  callbacks_.on_waiting(worked, true);
 }
 
 // Best effort: otherwise the row is free after one lease.
-void GuardedTarget::BackfillLoop::release(const Ending& ending) {
+void BackfillLoop::release(const Ending& ending) {
   const auto* result = std::get_if<ApplyResult>(&ending);
   if (const auto* failed = result != nullptr ? std::get_if<StepFailed>(result) : nullptr) record_.error = failed->words;
   if (setup_.recorded && db_.connected()) {
     auto done = db_.begin_write();
-    if (done) done = target_.backfills_.write_released(record_);
+    if (done) done = backfills_.write_released(record_);
     if (done) done = db_.commit_unflushed({});
     if (!done) db_.rollback();
   }

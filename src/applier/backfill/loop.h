@@ -13,28 +13,27 @@
 
 #include "applier/backfill/cursor.h"
 #include "applier/backfill/throttle.h"
-#include "applier/guarded_target.h"
+#include "applier/execution/runner.h"
 
 namespace syzygy::migration {
 
-class GuardedTarget::BackfillLoop {
+class BackfillLoop {
  public:
   struct Setup {
-    Guard guard = Guard::kClaim;  // or kBackfillRow, for a background worker
-    std::size_t index = 0;        // of the step's statement
-    std::string what = {};        // "filling orders"
-    bool recorded = true;         // false: the backfill has no row, so it has no status and cannot be paused
+    StepGuard guard = StepGuard::kClaim;  // or kBackfillRow, for a background worker
+    std::size_t index = 0;                // of the step's statement
+    std::string what = {};                // "filling orders"
+    bool recorded = true;                 // false: the backfill has no row, so it has no status and cannot be paused
     Duration time_max = Duration::max();
   };
   // An ApplyResult is never Applied. In a round, BackfillEnd is kComplete or kCancelled.
   using Ending = std::variant<BackfillEnd, ApplyResult>;
 
   // The references must outlive it. REQUIRES: this process holds the row of `record`, if there is one.
-  BackfillLoop(GuardedTarget& target, const Context& context, BackfillRecord& record, BackfillCursor& cursor,
-               Setup setup);
+  BackfillLoop(StepRunner& runner, BackfillRecord& record, BackfillCursor& cursor, Setup setup);
 
-  // kComplete: only the history row remains to be written, and step_.reached is set for that. After any other ending
-  // the row has been released, if that was possible.
+  // kComplete: only the history row remains to be written, and the runner has pinned the progress for that. After any
+  // other ending the row has been released, if that was possible.
   Ending run();
 
  private:
@@ -48,27 +47,29 @@ class GuardedTarget::BackfillLoop {
   Sql<void> commit(const Batch* batch);
   void announce();
   void release(const Ending& ending);
-  [[nodiscard]] bool in_background() const { return setup_.guard == Guard::kBackfillRow; }
+  [[nodiscard]] bool in_background() const { return setup_.guard == StepGuard::kBackfillRow; }
 
-  GuardedTarget& target_;
-  Driver& db_;
-  const Context& context_;
+  StepRunner& runner_;
+  const StepContext& context_ = runner_.context();
+  Driver& db_ = runner_.session().db();
+  const TargetOptions& options_ = runner_.session().options();
+  BackfillTable& backfills_ = runner_.session().backfills();
   BackfillRecord& record_;
   BackfillCursor& cursor_;
   const Setup setup_;
   const Deadline deadline_;
-  const RunOptions heard_;
+  const RunOptions callbacks_;
   LoadSignals signals_;
   BatchSize size_;
   RateMeter rate_;
-  std::optional<Waiting> waiting_;  // of the current batch
+  std::optional<LockWaiter> waiter_;  // of the current batch
   const Steady::time_point began_ = Steady::now();
   Steady::time_point measured_ = began_;  // the end of what rate_ covers
   Steady::time_point committed_ = began_;
   std::optional<Deadline> signals_valid_;
   std::optional<Deadline> shown_;  // until then, unchanged progress is not reported again
-  Duration tell_at_;               // of the next line about progress
-  std::string reason_told_;        // for waiting
+  Duration report_at_;             // of the next line about progress
+  std::string reason_reported_;    // for waiting
   std::optional<Deadline> reason_fresh_;
 };
 

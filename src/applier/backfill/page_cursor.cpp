@@ -23,7 +23,7 @@ std::string PageCursor::position_of(std::uint64_t page) const {
 }
 
 Sql<void> PageCursor::open() {
-  auto layout = read_layout(db_, backfill_.table);
+  auto layout = pages_.read_layout(backfill_.table);
   if (!layout) return std::unexpected(layout.error());
   layout_ = std::move(*layout);
   const auto mark = ledger_.begun(step_.id);
@@ -41,7 +41,7 @@ BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
 
 Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
   if (phase_ == Phase::kPages && page_ > layout_.pages) {
-    auto layout = read_layout(db_, backfill_.table);
+    auto layout = pages_.read_layout(backfill_.table);
     if (!layout) return std::unexpected(layout.error());
     if (layout->files == layout_.files) {
       phase_ = backfill_.filled == Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
@@ -51,12 +51,9 @@ Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
     }
   }
   if (phase_ == Phase::kDone) return std::nullopt;
-  const std::string fills = "UPDATE " + backfill_.table + " SET " + backfill_.set + " WHERE ";
   batch_end_ = phase_ == Phase::kPages ? page_ + size : page_;
   Batch batch;
-  batch.sql = phase_ == Phase::kPages    ? fills + in_pages(layout_, page_, batch_end_) + " AND " + backfill_.where
-              : phase_ == Phase::kSearch ? fill_remaining(backfill_, kRowsMoved)
-                                         : fills + backfill_.where;
+  batch.sql = batch_sql();
   batch.position = position_of(batch_end_);
   batch.done = std::min(batch_end_, layout_.pages);
   batch.total = layout_.pages;
@@ -64,11 +61,17 @@ Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
   return batch;
 }
 
+std::string PageCursor::batch_sql() const {
+  if (phase_ == Phase::kSearch) return pages_.fill_remaining(backfill_, kRowsMoved);
+  const std::string pages = phase_ == Phase::kPages ? pages_.in_pages(layout_, page_, batch_end_) + " AND " : "";
+  return "UPDATE " + backfill_.table + " SET " + backfill_.set + " WHERE " + pages + backfill_.where;
+}
+
 // A search reports its result through the mark, so that no reply is awaited while its rows are locked.
 Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const RunOptions& waits) {
   auto done = ledger_.write_reached(run_, step_.id, batch.position);
   if (done) done = db_.submit({batch.sql, index}, waits);
-  if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, kNoneFilled);
+  if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, pages_.none_filled());
   return done;
 }
 

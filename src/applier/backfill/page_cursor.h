@@ -1,4 +1,4 @@
-// page_cursor.h - walks a PostgreSQL table page by page, for the backfills that `split` writes.
+// page_cursor.h - walks a table page by page, for the backfills that `split` writes.
 //
 // It needs no key and reads each page once, but meets a row again after an update has moved it. That is safe only
 // because the statement's condition excludes the rows that are filled. The position is in the step's mark, in the form
@@ -9,16 +9,17 @@
 #include <string>
 
 #include "applier/backfill/cursor.h"
-#include "db/postgres/backfill.h"
+#include "db/driver.h"
+#include "db/split_support.h"
 #include "history/ledger.h"
 
 namespace syzygy::migration {
 
 class PageCursor final : public BackfillCursor {
  public:
-  // The references must outlive it.
-  PageCursor(Connection& db, Ledger& ledger, const RunInfo& run, const Step& step, const Backfill& backfill)
-      : db_(db), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
+  // The references must outlive it. REQUIRES: db.split_support().
+  PageCursor(Driver& db, Ledger& ledger, const RunInfo& run, const Step& step, const Backfill& backfill)
+      : db_(db), pages_(*db.split_support()), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
 
   // Finds the position from which an earlier run can be resumed, or else the first page.
   Sql<void> open();
@@ -42,8 +43,10 @@ class PageCursor final : public BackfillCursor {
   };
 
   [[nodiscard]] std::string position_of(std::uint64_t page) const;
+  [[nodiscard]] std::string batch_sql() const;
 
   Connection& db_;
+  SplitSupport& pages_;
   Ledger& ledger_;
   const RunInfo& run_;
   const Step& step_;

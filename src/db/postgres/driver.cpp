@@ -13,8 +13,10 @@
 #include "db/postgres/ddl_guard.h"
 #include "db/postgres/definitions.h"
 #include "db/postgres/doctor.h"
+#include "db/postgres/error_class.h"
 #include "db/postgres/locks.h"
 #include "db/postgres/recovery.h"
+#include "db/postgres/split_support.h"
 #include "db/postgres/transactions.h"
 #include "db/postgres/visibility.h"
 #include "db/quote.h"
@@ -62,6 +64,12 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Visibility* visibility() override { return &visibility_; }
   DdlGuarding* ddl_guarding() override { return this; }
   Replication* replication() override { return this; }
+  SplitSupport* split_support() override { return &split_support_; }
+
+  [[nodiscard]] ErrorClass classify(std::string_view state) const override { return classify_sqlstate(state); }
+  [[nodiscard]] SqlError lock_timeout_error(std::string message) const override {
+    return {SqlError::Kind::kLockTimeout, std::move(message), "55P03", 0};  // lock_not_available
+  }
 
   // ---- SqlSyntax
 
@@ -397,6 +405,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   PostgresBackfilling backfilling_{*this, options_.lock_timeout};
   PostgresLocks locks_{*this};
   PostgresRecovery recovery_{*this};
+  PostgresSplitSupport split_support_{*this};
   PostgresVisibility visibility_{*this, options_.schemas};
 };
 

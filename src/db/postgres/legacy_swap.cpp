@@ -114,7 +114,7 @@ Validation verification_of(const LegacySwap& swap, const SwapState& state, std::
 
 }  // namespace
 
-Sql<Validation> verification_for(Connection& db, const LegacySwap& swap, std::size_t index) {
+Sql<Validation> swap_verification(Connection& db, const LegacySwap& swap, std::size_t index) {
   const auto state = read_swap_state(db, swap);
   if (!state) return std::unexpected(state.error());
   return verification_of(swap, *state, index);

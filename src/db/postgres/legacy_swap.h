@@ -10,6 +10,6 @@
 namespace syzygy::migration {
 
 // `index` is that of the swap's statement, and makes the constraint's name unique.
-Sql<Validation> verification_for(Connection& db, const LegacySwap& swap, std::size_t index);
+Sql<Validation> swap_verification(Connection& db, const LegacySwap& swap, std::size_t index);
 
 }  // namespace syzygy::migration

@@ -1,4 +1,4 @@
-#include "db/postgres/backfill.h"
+#include "db/postgres/split_support.h"
 
 #include <fmt/format.h>
 
@@ -9,8 +9,8 @@
 
 namespace syzygy::migration {
 
-Sql<TableLayout> read_layout(Connection& db, const std::string& table) {
-  auto rows = db.query(
+Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
+  auto rows = db_.query(
       "select coalesce(pg_catalog.max(pg_catalog.pg_relation_size(part)), 0) / "
       "pg_catalog.current_setting('block_size')::bigint, (select oid from pg_catalog.pg_database where datname = "
       "pg_catalog.current_database()) || pg_catalog.string_agg(' ' || part::pg_catalog.oid || ':' || "
@@ -25,10 +25,10 @@ Sql<TableLayout> read_layout(Connection& db, const std::string& table) {
   return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
-Sql<SideEffects> read_side_effects(Connection& db, const Backfill& backfill) {
+Sql<SideEffects> PostgresSplitSupport::read_side_effects(const Backfill& backfill) {
   const auto assignment = match_sql(backfill.set, "{column} = {value}");
   const std::string column = assignment ? assignment->at("column") : backfill.set;
-  auto rows = db.query(
+  auto rows = db_.query(
       R"(select pg_catalog.string_agg(distinct pg_catalog.quote_ident(tgname), ', ')
     filter (where tgname !~ '^[!~]?syzygy_' and tgtype & 16 <> 0 and tgattr::text = '' and tgenabled in ('O', 'A')),
   pg_catalog.row_security_active($1::pg_catalog.regclass),
@@ -45,7 +45,7 @@ where not tgisinternal and tgrelid in
   return effects;
 }
 
-std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) {
+std::string PostgresSplitSupport::in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const {
   const std::string first = std::to_string(from);
   if (layout.scans_ranges) {
     return "ctid >= '(" + first + ",0)'::pg_catalog.tid AND ctid < '(" + std::to_string(end) + ",0)'::pg_catalog.tid";
@@ -56,7 +56,7 @@ std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_
          ") AS item))";
 }
 
-std::string fill_remaining(const Backfill& backfill, int limit) {
+std::string PostgresSplitSupport::fill_remaining(const Backfill& backfill, int limit) const {
   return fmt::format(
       "WITH filled AS (UPDATE {0} SET {1} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {2} LIMIT {3})) AND {2} "
       "RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled",

@@ -1,27 +1,25 @@
-// failure.cpp - turns an error of the database into the result of a step, with advice.
+#include "applier/execution/failure.h"
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "applier/guarded_target.h"
+#include "applier/progress.h"
 #include "db/quote.h"
-#include "history/foreign.h"
 
 namespace syzygy::migration {
 namespace {
 
-constexpr std::string_view kRaised = "P0001";  // by a trigger
-
-std::string next_step_after(Left left, const std::string& step, const CommandFlags& flags) {
+std::string next_step_after(Leftover left, const std::string& step, const CommandFlags& flags) {
   switch (left) {
-    case Left::kNothing:
+    case Leftover::kNothing:
       return "The migration was rolled back. Fix the error and rerun the command.";
-    case Left::kSome:
+    case Leftover::kSome:
       return "The migration is partly applied, because it did not run in one transaction. Inspect the database, undo "
              "or complete the changes where needed, fix the error, and rerun the command.";
-    case Left::kResumes:
+    case Leftover::kResumes:
       return "The migration is partly applied, and the next run resumes it. Fix the error and rerun the command.";
-    case Left::kUnknownPart:
+    case Leftover::kUnknownPart:
       break;
   }
   return "The statement committed an unknown part of its work, so it is not retried automatically. Inspect the "
@@ -49,7 +47,6 @@ std::string how_to_make_history_table(const SqlError& error) {
             "now())"},
       Table{"tern", "schema_version", "AS SELECT 0 AS version"}};
   std::string advice;
-  if (error.state != "42P01") return advice;
   for (const auto& [tool, name, rest] : kTables) {
     const std::size_t at = error.words.find(name);
     if (at == std::string::npos || (at > 0 && error.words[at - 1] == '_')) continue;
@@ -62,9 +59,7 @@ std::string how_to_make_history_table(const SqlError& error) {
 
 // Whether the statement failed because its object or column exists. REQUIRES: no transaction.
 bool creates_existing(Driver& db, const SqlError& error, const Action& action) {
-  // duplicate_column, duplicate_object, duplicate_function, duplicate_schema, duplicate_table
-  static constexpr std::array<std::string_view, 5> kDuplicates = {"42701", "42710", "42723", "42P06", "42P07"};
-  if (!error.state.empty()) return std::ranges::find(kDuplicates, error.state) != kDuplicates.end();
+  if (!error.state.empty()) return db.classify(error.state) == ErrorClass::kDuplicateObject;
   // SQLite has one code for all errors in a statement.
   if (error.kind != SqlError::Kind::kRefused || action.if_exists) return false;
   const std::string name = quoted_identifier(action.object.name);
@@ -78,8 +73,8 @@ bool creates_existing(Driver& db, const SqlError& error, const Action& action) {
 
 }  // namespace
 
-GuardedTarget::Refused GuardedTarget::refusal(SqlError error, std::optional<std::size_t> statement, std::string what) {
-  Refused refused{std::move(error), statement, std::move(what)};
+Rejection rejection_of(SqlError error, std::optional<std::size_t> statement, std::string what) {
+  Rejection refused{std::move(error), statement, std::move(what)};
   if (!refused.error.origin) return refused;
   refused.statement.reset();
   switch (refused.error.origin->part) {
@@ -107,61 +102,70 @@ GuardedTarget::Refused GuardedTarget::refusal(SqlError error, std::optional<std:
   return refused;
 }
 
-ApplyResult GuardedTarget::result_of(const Refused& refused, const PlannedStep& step, Left left) {
-  if (refused.committed && left == Left::kNothing) left = Left::kSome;
-  const bool nothing_left = left == Left::kNothing;
+ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left) {
+  if (refused.committed && left == Leftover::kNothing) left = Leftover::kSome;
+  const bool nothing_left = left == Leftover::kNothing;
   const SqlError& error = refused.error;
   if (error.kind == SqlError::Kind::kLost) {
-    db_->disconnect();
-    return Lost{to_error(error, *db_, "finish step " + step.step.id.value)};
+    db_.disconnect();
+    return Lost{to_error(error, db_, "finish step " + step_.step.id.value)};
   }
   if (error.kind == SqlError::Kind::kCancelled) {
-    db_->disconnect();
+    db_.disconnect();
     return Cancelled{nothing_left};
   }
   StepFailed failed;
-  failed.file = step.file;
+  failed.file = step_.file;
   failed.words = error.words;
   failed.sql_state = error.state;
   failed.nothing_left = nothing_left;
-  failed.unfinished = left == Left::kUnknownPart;
+  failed.unfinished = left == Leftover::kUnknownPart;
   // The database's message comes first, because users recognise it and search for it.
-  failed.message = step.file;
+  failed.message = step_.file;
+  const std::string advice =
+      refused.statement ? explain_statement(error, *refused.statement, failed) : explain_own_query(refused, failed);
+  if (!advice.empty()) failed.message += "\n" + advice;
+  if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step_.step.id.value, {});
+  failed.message += "\n" + next_step_after(left, step_.step.id.value, options_.command_flags);
+  return failed;
+}
+
+std::string FailureExplainer::explain_statement(const SqlError& error, std::size_t index, StepFailed& failed) {
+  const Statement& statement = step_.statements[index];
+  failed.line = statement.place.line + (error.line == 0 ? 0 : error.line - 1);
+  failed.statement = statement.text;
+  failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + db_.describe() +
+                    " rejected this statement of step " + step_.step.id.value + ": " + one_shown_line(failed.statement);
   std::string advice;
-  if (refused.statement.has_value()) {
-    const Statement& statement = step.statements[*refused.statement];
-    failed.line = statement.place.line + (error.line == 0 ? 0 : error.line - 1);
-    failed.statement = statement.text;
-    failed.message += ":" + std::to_string(failed.line) + ": " + error.words + "\n" + describe() +
-                      " rejected this statement of step " + step.step.id.value + ": " +
-                      one_shown_line(failed.statement);
-    if (*refused.statement < step.analyses.size()) {
-      const Analysis& analysis = step.analyses[*refused.statement];
-      const Action& action = analysis.actions.front();
-      advice = db_->advice(error, analysis, step.step.atomic);
-      if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kSchema &&
-          db_->table("").starts_with(quoted_identifier(action.object.name))) {
-        advice = "This schema holds Syzygy's history. Leave it out of the dump: pg_dump --exclude-schema=" +
-                 action.object.name;
-      } else if (step.step.direction == Direction::kUp && !failed.unfinished) {
-        failed.exists = creates_existing(*db_, error, action);
-      }
-    }
-    if (std::string how = how_to_make_history_table(error); !how.empty()) advice = std::move(how);
-  } else {
-    failed.message +=
-        ": " + error.words + "\n" + describe() + " rejected " + refused.what + " of step " + step.step.id.value;
-    advice = db_->advice(error);
-    const auto kept = kept_ ? kept_table(kept_->table) : std::nullopt;
-    if (kept && error.origin && error.origin->part == Origin::Part::kOtherHistory && error.state == kRaised) {
-      advice = "Syzygy also records migrations in " + kept->tool + "'s " + kept->table +
-               ", and a trigger forbids that. To allow it, run: ALTER TABLE " + kept->table + " DISABLE TRIGGER USER;";
+  if (index < step_.analyses.size()) {
+    const Analysis& analysis = step_.analyses[index];
+    const Action& action = analysis.actions.front();
+    advice = db_.advice(error, analysis, step_.step.atomic);
+    if (action.kind == ActionKind::kCreate && action.object.kind == ObjectKind::kSchema &&
+        db_.table("").starts_with(quoted_identifier(action.object.name))) {
+      advice = "This schema holds Syzygy's history. Leave it out of the dump: pg_dump --exclude-schema=" +
+               action.object.name;
+    } else if (step_.step.direction == Direction::kUp && !failed.unfinished) {
+      failed.exists = creates_existing(db_, error, action);
     }
   }
-  if (!advice.empty()) failed.message += "\n" + advice;
-  if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step.step.id.value, {});
-  failed.message += "\n" + next_step_after(left, step.step.id.value, options_.command_flags);
-  return failed;
+  const std::string how =
+      db_.classify(error.state) == ErrorClass::kUndefinedTable ? how_to_make_history_table(error) : "";
+  return how.empty() ? advice : how;
+}
+
+std::string FailureExplainer::explain_own_query(const Rejection& refused, StepFailed& failed) {
+  const SqlError& error = refused.error;
+  failed.message +=
+      ": " + error.words + "\n" + db_.describe() + " rejected " + refused.what + " of step " + step_.step.id.value;
+  std::string advice = db_.advice(error);
+  const auto kept = tool_history_.table();
+  if (kept && error.origin && error.origin->part == Origin::Part::kOtherHistory &&
+      db_.classify(error.state) == ErrorClass::kRaised) {
+    advice = "Syzygy also records migrations in " + kept->tool + "'s " + kept->table +
+             ", and a trigger forbids that. To allow it, run: ALTER TABLE " + kept->table + " DISABLE TRIGGER USER;";
+  }
+  return advice;
 }
 
 }  // namespace syzygy::migration

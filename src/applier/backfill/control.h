@@ -1,0 +1,28 @@
+// control.h - lists backfills, and pauses, resumes and cancels them. Every batch checks the row that this changes, so
+// it needs neither the daemon nor the fence.
+//
+// The public functions implement those of the same name in target.h, which states their contracts.
+#pragma once
+
+#include <vector>
+
+#include "applier/target_session.h"
+
+namespace syzygy::migration {
+
+class BackfillController {
+ public:
+  explicit BackfillController(TargetSession& session) : session_(session) {}
+
+  Result<std::vector<BackfillRecord>> backfills();
+  Result<void> control_backfill(const StepId& id, const BackfillDecision& decision);
+
+ private:
+  TargetSession& session_;
+  Driver& db_ = session_.db();
+  Ledger& ledger_ = session_.ledger();
+  const TargetOptions& options_ = session_.options();
+  BackfillTable& backfills_ = session_.backfills();
+};
+
+}  // namespace syzygy::migration

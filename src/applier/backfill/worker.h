@@ -1,0 +1,44 @@
+// worker.h - works on a queued backfill outside any round.
+//
+// Its fence is the backfill's own row, so that deployments can claim the target meanwhile. The lease only decides when
+// a silent worker may be replaced; a replaced one fails the check of its next batch.
+#pragma once
+
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "applier/backfill/key_cursor.h"
+#include "applier/execution/runner.h"
+
+namespace syzygy::migration {
+
+class BackfillWorker {
+ public:
+  // For one turn. What the arguments refer to must outlive it.
+  BackfillWorker(const StepServices& services, const BackfillWork& work, const OnProgress& progress,
+                 const std::stop_token& stop)
+      : services_(services), work_(work), progress_(progress), stop_(stop) {}
+
+  // As Target::work_on_backfill().
+  Result<BackfillEnd> run();
+
+ private:
+  // For both, nullopt: the backfill is not available to this worker.
+  Result<std::optional<BackfillRecord>> find_queued();
+  Sql<std::optional<BackfillRecord>> claim(const BackfillRecord& seen);
+  std::unexpected<Error> refuse(const BackfillRecord& queued, const std::string& why);
+  Result<BackfillEnd> run_batches(BackfillRecord& record, BatchedStatement statement, const KeyedTable& table);
+  ApplyResult complete(StepRunner& runner, const BackfillRecord& record, Duration took);
+
+  const StepServices services_;
+  const BackfillWork& work_;
+  const OnProgress& progress_;
+  const std::stop_token& stop_;
+  Driver& db_ = services_.session.db();
+  Ledger& ledger_ = services_.session.ledger();
+  const TargetOptions& options_ = services_.session.options();
+  BackfillTable& backfills_ = services_.session.backfills();
+};
+
+}  // namespace syzygy::migration

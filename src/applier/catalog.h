@@ -1,0 +1,25 @@
+// catalog.h - what planning needs to know about the target's schema.
+//
+// The public functions implement those of the same name in target.h, which states their contracts.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "applier/target_session.h"
+
+namespace syzygy::migration {
+
+class CatalogReader {
+ public:
+  explicit CatalogReader(TargetSession& session) : session_(session) {}
+
+  Result<std::vector<std::string>> definitions();
+  Result<std::string> default_schema();
+
+ private:
+  TargetSession& session_;
+  Driver& db_ = session_.db();
+};
+
+}  // namespace syzygy::migration

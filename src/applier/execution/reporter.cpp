@@ -1,0 +1,163 @@
+#include "applier/execution/reporter.h"
+
+#include <memory>
+#include <utility>
+
+#include "applier/progress.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr Duration kWorkingEvery{2'000};  // between two progress reports
+constexpr Duration kBehindMax{1'000};     // before a blocked session is reported
+
+// The observed state of a running statement.
+class ObservedStatus {
+ public:
+  void update(const StatementStatus& seen) {
+    if (seen.done && seen_.done && *seen.done < *seen_.done) from_.reset();  // the next table, or the next index
+    seen_ = seen;
+    if (seen.done && !from_) from_ = {Steady::now(), *seen.done};
+  }
+  [[nodiscard]] std::string description() const {
+    std::string text;
+    const auto add = [&](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
+    if (seen_.done) {
+      add(std::to_string(static_cast<int>(*seen_.done * 100)) + " % done" + left() + " (" + seen_.phase + ")");
+    } else if (!seen_.phase.empty()) {
+      add(seen_.phase);
+    }
+    if (seen_.ahead) add("blocked by " + seen_.ahead->session);
+    if (seen_.first_behind) {
+      add((seen_.behind == 1 ? "blocking 1 session" : "blocking " + std::to_string(seen_.behind) + " sessions") +
+          " for " + in_words(seen_.behind_for) + ": " + seen_.first_behind->session +
+          (seen_.behind == 1 ? "" : " and others"));
+    }
+    return text;
+  }
+  [[nodiscard]] const StatementStatus& last() const { return seen_; }
+
+ private:
+  // Uses the rate since progress was first seen, because earlier lock waits would distort it.
+  [[nodiscard]] std::string left() const {
+    constexpr double kEnough = 0.01;
+    if (!from_ || *seen_.done - from_->second < kEnough || *seen_.done >= 1) return "";
+    const double pace = static_cast<double>(since(from_->first).count()) / (*seen_.done - from_->second);
+    return ", about " + in_words(Duration{static_cast<Duration::rep>(pace * (1 - *seen_.done))}) + " left";
+  }
+
+  StatementStatus seen_;
+  std::optional<std::pair<Steady::time_point, double>> from_;
+};
+
+// What the callbacks of one RunOptions share.
+class StatementMonitor {
+ public:
+  StatementMonitor(TargetSession& session, const OnProgress& progress, std::string what, YieldPolicy yield)
+      : db_(session.db()), options_(session.options()), progress_(progress), yield_(yield), current_{std::move(what)} {}
+
+  void start(const PlannedStep& step, std::size_t index, int attempt) {
+    current_ = {one_shown_line(step.statements[index].text)};
+    tell(progress_, {.kind = Progress::Kind::kStatement,
+                     .text = current_.what,
+                     .index = static_cast<int>(index) + 1,
+                     .total = static_cast<int>(step.statements.size()),
+                     .attempt = attempt,
+                     .blocker = std::nullopt});
+  }
+
+  void update(const StatementStatus& status) {
+    current_.status.update(status);
+    const std::string text = current_.status.description();
+    if (status.behind_for >= kBehindMax && !std::exchange(current_.blocking_reported, true)) {
+      const bool could_yield = yield_ == YieldPolicy::kToBlockedSessions && !yields_after_time();
+      tell(progress_,
+           {.kind = Progress::Kind::kWaiting,
+            .text = text + ": " + current_.what + (could_yield ? " (--yield-after would cancel and retry it)" : ""),
+            .blocker = status.ahead});
+    } else if (!text.empty() && since(current_.reported_at) >= kWorkingEvery) {
+      current_.reported_at = Steady::now();
+      tell(progress_, {.kind = Progress::Kind::kWorking, .text = text + ": " + current_.what, .blocker = status.ahead});
+    }
+  }
+
+  [[nodiscard]] bool must_yield(const StatementStatus& status) const {
+    if (yield_ == YieldPolicy::kWhileWaiting) return status.ahead && status.behind_for >= options_.lock_timeout;
+    return yields_after_time() && status.behind_for >= options_.yield_after;
+  }
+
+  void report_waiting(Duration waited, bool answers) const {
+    if (!answers) {
+      return report(
+          progress_, Progress::Kind::kWaiting,
+          db_.describe() + " has not answered for " + in_words(waited) +
+              " and accepts no new connections (it may be frozen, overloaded or unreachable); still waiting for: " +
+              current_.what);
+    }
+    const std::string text = current_.status.description();
+    tell(progress_,
+         {.kind = Progress::Kind::kWaiting,
+          .text = "still running after " + in_words(waited) + ": " + current_.what + (text.empty() ? "" : "; " + text),
+          .blocker = current_.status.last().ahead});
+  }
+
+ private:
+  struct Current {
+    std::string what;
+    ObservedStatus status = {};
+    Steady::time_point reported_at = Steady::now();
+    bool blocking_reported = false;
+  };
+
+  [[nodiscard]] bool yields_after_time() const {
+    return yield_ == YieldPolicy::kToBlockedSessions && options_.yield_after.count() > 0;
+  }
+
+  const Driver& db_;
+  const TargetOptions& options_;
+  const OnProgress& progress_;
+  const YieldPolicy yield_;
+  Current current_;
+};
+
+}  // namespace
+
+RunOptions StepReporter::run_options(const StepContext& context, std::string what, YieldPolicy yield, int attempt) {
+  const OnProgress& progress = context.progress;
+  const auto monitor = std::make_shared<StatementMonitor>(session_, progress, std::move(what), yield);
+  RunOptions waits;
+  waits.stop = context.stop;
+  if (yield == YieldPolicy::kWhileWaiting) waits.look_within = session_.options().lock_timeout;
+  if (yield == YieldPolicy::kToBlockedSessions) waits.look_within = session_.options().yield_after;
+  if (attempt > 0) {
+    waits.on_statement = [monitor, &step = context.step, attempt](std::size_t index) {
+      monitor->start(step, index, attempt);
+    };
+  }
+  waits.on_notice = [&progress](const std::string& text) { report(progress, Progress::Kind::kNotice, text); };
+  waits.on_warning = [this, &progress](const std::string& text) { warn_once(progress, text); };
+  waits.on_seen = [this, monitor, &progress](const StatementStatus& status) {
+    if (!status.unavailable.empty()) {
+      warn_unobserved(progress, status.unavailable);
+      return false;
+    }
+    monitor->update(status);
+    return monitor->must_yield(status);
+  };
+  waits.on_waiting = [monitor](Duration waited, bool answers) { monitor->report_waiting(waited, answers); };
+  return waits;
+}
+
+void StepReporter::warn_once(const OnProgress& progress, const std::string& warning) {
+  if (warnings_.insert(warning).second) report(progress, Progress::Kind::kWarning, warning);
+}
+
+void StepReporter::warn_unobserved(const OnProgress& progress, const std::string& why) {
+  if (std::exchange(unobserved_reported_, true)) return;
+  report(progress, Progress::Kind::kWarning,
+         std::string("cannot observe the running statement from a second connection, so ") +
+             (session_.options().yield_after.count() > 0 ? "--yield-after has no effect and " : "") +
+             "a silent connection may go unnoticed: " + why);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,191 @@
+#include "applier/history/adopter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "applier/history/errors.h"
+#include "base/kill_point.h"
+#include "history/foreign.h"
+
+namespace syzygy::migration {
+namespace {
+
+// Names the table that was read. Without a `source`, it will not be kept in sync.
+std::string source_name(const ForeignHistory* source, const std::vector<ForeignHistory>& foreign) {
+  if (source != nullptr) return source->tool + "'s " + source->table;
+  const auto is_read = [](const ForeignHistory& theirs) { return theirs.readable && theirs.refuses; };
+  if (std::ranges::count_if(foreign, is_read) != 1) return "another tool's table";
+  const ForeignHistory& theirs = *std::ranges::find_if(foreign, is_read);
+  return theirs.tool + "'s " + theirs.table;
+}
+
+// Records `steps` in the table of the directory's own tool if that is empty, as in a schema-only copy, and returns the
+// histories as they then are. A table that refuses a row stays empty. REQUIRES: a transaction; `steps` is not empty.
+Sql<std::vector<ForeignHistory>> fill_empty_table(Driver& db, const TargetOptions& options,
+                                                  const std::vector<ForeignHistory>& foreign,
+                                                  const std::vector<KnownStep>& directory,
+                                                  const std::vector<KnownStep>& steps, const std::string& who) {
+  if (!options.new_table) return foreign;
+  const NewTable& own = *options.new_table;
+  const auto of_tool = [&](const ForeignHistory& one) { return one.refuses && one.tool == own.tool; };
+  if (std::ranges::count_if(foreign, of_tool) != 1) return foreign;
+  const ForeignHistory& theirs = *std::ranges::find_if(foreign, of_tool);
+  if (!records_nothing(theirs) || !theirs.table.contains(own.name)) return foreign;
+  const auto exists = db.has_table(own.spelled);
+  if (!exists) return std::unexpected(exists.error());
+  if (!*exists) return foreign;
+
+  ForeignWrite rows;
+  rows.warning = "could not fill " + theirs.table;
+  // goose and tern create their tables with a first row.
+  if (!own.create.empty() && own.create.back().starts_with("insert ")) {
+    const auto any = db.query("select 1 from " + theirs.table + " limit 1");
+    if (!any) return std::unexpected(any.error());
+    if (any->empty()) rows.queries.push_back({own.create.back()});
+  }
+  const KeptTable kept{theirs.tool, theirs.table};
+  std::vector<StepId> applied;
+  for (const KnownStep& one : steps) {
+    applied.push_back(one.id);
+    if (theirs.cumulative && applied.size() < steps.size()) continue;
+    const Step step{one.id, Direction::kUp, Stage::kPreDeploy, one.content, true};
+    for (Query& query : queries_to_keep(db, kept, step, directory, applied, Duration{0}, who)) {
+      rows.queries.push_back(std::move(query));
+    }
+  }
+  if (rows.queries.empty()) return foreign;
+  const RunOptions waits{};  // must outlive the deferred write
+  if (auto written = db.write_foreign(rows, waits); !written) return std::unexpected(written.error());
+  const auto candidates = db.query_all({foreign_candidates(db)});
+  if (!candidates) return std::unexpected(candidates.error());
+  return read_foreign(db, candidates->front(), options.schemas);
+}
+
+}  // namespace
+
+Result<Adoption> HistoryAdopter::adopt(const std::vector<KnownStep>& directory, const std::optional<StepId>& at,
+                                       std::string_view who) {
+  auto outcome = session_.with_retries<Result<Adoption>>("adopt the history", [&]() -> Sql<Result<Adoption>> {
+    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    auto fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    auto snap = reader_.read_snapshot({});
+    if (!snap) return std::unexpected(snap.error());
+    if (!snap->begun.empty()) {
+      // A non-transactional step holds no row lock. Only its session lock shows that it is running.
+      auto free = db_.step_lock_free(StepLock::kExclusive);
+      if (!free) return std::unexpected(free.error());
+      if (!*free) {
+        db_.rollback();
+        return Result<Adoption>{std::unexpected(step_runs(db_.describe(), "adopt"))};
+      }
+    }
+    if (!snap->applied.empty()) {
+      const auto is_it = [&](const auto& one) { return at && same_id(one.id, *at); };
+      const auto mark = std::ranges::find_if(snap->begun, is_it);
+      const auto step = std::ranges::find_if(directory, is_it);
+      if (mark == snap->begun.end() || step == directory.end()) return adopt_more(*snap, directory, at, who);
+      return adopt_begun(*snap, *step, mark->direction, who);
+    }
+    return adopt_first(*snap, directory, at, who);
+  });
+  if (!outcome) return std::unexpected(outcome.error());
+  return std::move(*outcome);
+}
+
+// Fills an empty history. REQUIRES: the transaction that holds the fence row; ends it.
+Sql<Result<Adoption>> HistoryAdopter::adopt_first(Snapshot& snap, const std::vector<KnownStep>& directory,
+                                                  const std::optional<StepId>& at, std::string_view who) {
+  auto steps = plan_adoption(snap.foreign, directory, at, options_.command_flags);
+  if (!steps) {
+    db_.rollback();
+    return Result<Adoption>{std::unexpected(steps.error())};
+  }
+  Adoption adoption;
+  for (const KnownStep& step : *steps) {
+    if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
+    adoption.adopted.push_back(step.id);
+  }
+  if (at && !steps->empty()) {
+    auto filled = fill_empty_table(db_, options_, snap.foreign, directory, *steps, std::string(who));
+    if (!filled) return std::unexpected(filled.error());
+    snap.foreign = std::move(*filled);
+  }
+  // A table that disagrees with --at is wrong or belongs to another directory, so it is not updated.
+  const ForeignHistory* source = steps->empty() && at ? nullptr : that_says(snap.foreign, directory, adoption.adopted);
+  adoption.from = at ? "--at " + at->value : source_name(source, snap.foreign);
+  adoption.kept = source != nullptr;
+  auto written = ledger_.write_adoption(adoption.kept ? to_text(KeptTable{source->tool, source->table}) : "");
+  if (written) written = ledger_.write_schema(who);
+  if (!written) return std::unexpected(written.error());
+  auto logged = ledger_.write_audit({"adopt", steps->empty() ? StepId{} : steps->back().id,
+                                     std::to_string(steps->size()) + " steps from " + adoption.from, std::string(who),
+                                     "", Instant{}, snap.claim.token});
+  if (!logged) return std::unexpected(logged.error());
+  SYZYGY_KILL_POINT("target_adopt_before_commit");
+  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+  SYZYGY_KILL_POINT("target_adopt_after_commit");
+  return Result<Adoption>{std::move(adoption)};
+}
+
+// Records an interrupted non-transactional step that an operator has verified as complete. REQUIRES: the transaction
+// that holds the fence row; ends it.
+Sql<Result<Adoption>> HistoryAdopter::adopt_begun(const Snapshot& snap, const KnownStep& step, Direction direction,
+                                                  std::string_view who) {
+  const bool up = direction == Direction::kUp;
+  auto written = up ? ledger_.write_adopted(step, who) : ledger_.write_adopted_revert(step.id, who);
+  if (!written) return std::unexpected(written.error());
+  auto logged = ledger_.write_audit({"adopt", step.id, "interrupted outside a transaction; verified as complete",
+                                     std::string(who), "", Instant{}, snap.claim.token});
+  if (!logged) return std::unexpected(logged.error());
+  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+  Adoption adoption;
+  adoption.from = "--at " + step.id.value;
+  (up ? adoption.adopted : adoption.reverted).push_back(step.id);
+  return Result<Adoption>{std::move(adoption)};
+}
+
+// Adopts what the other tool has done since its table was adopted. REQUIRES: the transaction that holds the fence row;
+// ends it.
+Sql<Result<Adoption>> HistoryAdopter::adopt_more(const Snapshot& snap, const std::vector<KnownStep>& directory,
+                                                 const std::optional<StepId>& at, std::string_view who) {
+  const auto refuse = [&](Error error) {
+    db_.rollback();
+    return Result<Adoption>{std::unexpected(std::move(error))};
+  };
+  const auto kept = std::ranges::find_if(snap.foreign, [](const ForeignHistory& one) { return one.kept; });
+  std::vector<StepId> applied;
+  for (const AppliedRow& row : snap.applied) applied.push_back(row.step.id);
+  const Drift drift =
+      kept != snap.foreign.end() && kept->readable && !at ? drift_of(*kept, directory, applied) : Drift{};
+  if (drift.empty()) {
+    return refuse(history_error(
+        "HISTORY_NOT_EMPTY", db_.describe() + " already has a Syzygy history (" + std::to_string(snap.applied.size()) +
+                                 " steps, the latest " + snap.applied.back().step.id.value +
+                                 "): there is nothing to adopt. To list the applied migrations, run: " +
+                                 suggest(suggested::kHistory, options_.command_flags)));
+  }
+  if (kept->dirty)
+    return refuse(history_error("FOREIGN_DIRTY", dirty_history_message(*kept) + ", then rerun this command."));
+  Adoption adoption;
+  adoption.from = kept->tool + "'s " + kept->table;
+  adoption.kept = true;
+  for (const StepId& id : drift.reverted) {
+    if (auto done = ledger_.write_adopted_revert(id, who); !done) return std::unexpected(done.error());
+    adoption.reverted.push_back(id);
+  }
+  for (const KnownStep& step : drift.applied) {
+    if (auto done = ledger_.write_adopted(step, who); !done) return std::unexpected(done.error());
+    adoption.adopted.push_back(step.id);
+  }
+  auto logged =
+      ledger_.write_audit({"adopt", adoption.adopted.empty() ? adoption.reverted.back() : adoption.adopted.back(),
+                           std::to_string(adoption.adopted.size()) + " steps applied and " +
+                               std::to_string(adoption.reverted.size()) + " reverted by " + kept->tool,
+                           std::string(who), "", Instant{}, snap.claim.token});
+  if (!logged) return std::unexpected(logged.error());
+  if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+  return Result<Adoption>{std::move(adoption)};
+}
+
+}  // namespace syzygy::migration

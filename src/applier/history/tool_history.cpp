@@ -1,0 +1,107 @@
+#include "applier/history/tool_history.h"
+
+#include <algorithm>
+
+#include "applier/repeat.h"
+
+namespace syzygy::migration {
+
+void ToolHistory::cache(const std::string& table, const Snapshot& snapshot) {
+  Cache& cache = cache_.emplace(Cache{});
+  cache.table = table;
+  if (!table.empty()) {
+    for (const AppliedRow& row : snapshot.applied) cache.applied.push_back(row.step.id);
+  }
+  cache.adopted = snapshot.adopted;
+  const auto takes_its_place = [&](const ForeignHistory& one) {
+    return one.kept || (one.refuses && one.tool == options_.new_table->tool);
+  };
+  cache.wants_table =
+      options_.new_table && snapshot.applied.empty() && std::ranges::none_of(snapshot.foreign, takes_its_place);
+}
+
+void ToolHistory::note_applied(const Step& step, bool warned) {
+  if (!cache_) return;
+  if (!cache_->table.empty() && (is_repeatable(step.id) || warned)) return invalidate();
+  cache_->wants_table = false;
+  cache_->applied = applied_after(step);
+}
+
+Sql<void> ToolHistory::require_current() { return db_.require(ledger_.keeps(cache_->table, cache_->applied.size())); }
+
+Sql<void> ToolHistory::write_row(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits) {
+  // The other tool never learned of a cancelled backfill, so there is nothing to revert in its table.
+  const bool changes = step.direction == Direction::kUp ||
+                       std::ranges::any_of(cache_->applied, [&](const StepId& id) { return same_id(id, step.id); });
+  const auto kept = table();
+  if (!kept || !changes) return {};
+  ForeignWrite row;
+  row.if_exists = kept->table;
+  row.queries = queries_to_keep(db_, *kept, step, run.directory, applied_after(step), took, run.who);
+  if (!cache_->adopted) {
+    // A kept table that lacks a row would say that the other tool has reverted the step.
+    row.instead = ledger_.set_kept_table("");
+    row.warning = kept->tool + "'s " + kept->table + " refused the row for " + step.id.value +
+                  ", so Syzygy no longer updates that table. Do not run " + kept->tool +
+                  " on this database, because it would apply migrations again";
+  }
+  if (row.queries.empty()) return {};
+  auto done = db_.write_foreign(row, waits);
+  if (!done && !done.error().origin) done.error().origin = Origin{Origin::Part::kOtherHistory};
+  return done;
+}
+
+std::vector<StepId> ToolHistory::applied_after(const Step& step) const {
+  if (cache_->table.empty()) return {};
+  std::vector<StepId> applied = cache_->applied;
+  std::erase_if(applied, [&](const StepId& id) { return same_id(id, step.id); });
+  if (step.direction == Direction::kUp) applied.push_back(step.id);
+  return applied;
+}
+
+Sql<void> ToolHistory::prepare_database(const RunOptions& waits) {
+  if (db_.visibility() != nullptr) {
+    if (auto made = db_.visibility()->make_project_schemas(); !made) return made;
+  }
+  return cache_ && cache_->wants_table ? make_new_table(waits) : Sql<void>{};
+}
+
+Sql<void> ToolHistory::make_new_table(const RunOptions& waits) {
+  const NewTable& table = *options_.new_table;
+  if (table.create.empty()) {
+    if (waits.on_warning) {
+      waits.on_warning("a migration creates " + table.tool + "'s table " + table.name +
+                       " or its schema, so Syzygy does not record migrations there. Do not run " + table.tool +
+                       " on this database, because it would apply them again");
+    }
+    return {};
+  }
+  // An earlier attempt at this step may have been rolled back.
+  const auto fence = ledger_.fence();
+  if (!fence) return std::unexpected(fence.error());
+  if (!fence->has_value()) return {};  // the claim's check reports that
+  cache_->table = (*fence)->kept_table;
+  const auto exists = db_.has_table(table.spelled);
+  if (!exists) return std::unexpected(exists.error());
+  if (*exists) return {};
+
+  ForeignWrite create;
+  for (const std::string& statement : table.create) create.queries.push_back({statement});
+  create.warning = "could not create " + table.tool + "'s table " + table.name +
+                   "; continuing without it. Do not run " + table.tool +
+                   " on this database, because it would apply every migration again";
+  const auto before = db_.query_all({foreign_candidates(db_)});
+  if (!before) return std::unexpected(before.error());
+  if (auto created = db_.write_foreign(create, waits); !created) return created;
+  const auto after = db_.query_all({foreign_candidates(db_)});
+  if (!after) return std::unexpected(after.error());
+  // The fence row needs the name as the catalog spells it.
+  const auto made = std::ranges::find_if(after->front(), [&](const Row& row) {
+    return row[1] == table.name && std::ranges::find(before->front(), row) == before->front().end();
+  });
+  if (made == after->front().end()) return {};
+  cache_->table = to_text(KeptTable{table.tool, made->front()});
+  return db_.write(ledger_.set_kept_table(cache_->table));
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,54 @@
+// tool_history.h - keeps the history table of another tool in sync, and creates it in a new database.
+//
+// It caches what the last snapshot and the steps since have shown. Each step checks on the server that this is current.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "applier/target_session.h"
+#include "history/foreign.h"
+
+namespace syzygy::migration {
+
+class ToolHistory {
+ public:
+  explicit ToolHistory(TargetSession& session) : session_(session) {}
+
+  // False: the history must be read before the next step.
+  [[nodiscard]] bool is_cached() const { return cache_.has_value(); }
+  [[nodiscard]] std::optional<KeptTable> table() const { return cache_ ? kept_table(cache_->table) : std::nullopt; }
+
+  void invalidate() { cache_.reset(); }
+  void cache_no_table() { cache_ = Cache{}; }
+  // `table` is as the fence row names it.
+  void cache(const std::string& table, const Snapshot& snapshot);
+  // The step is committed. After a warning, the table may have been given up.
+  void note_applied(const Step& step, bool warned);
+
+  // Creates the schemas and the table that the directory's own tool would, in a step's first transaction.
+  Sql<void> prepare_database(const RunOptions& waits);
+  // Both are deferred, and REQUIRE is_cached().
+  Sql<void> require_current();
+  Sql<void> write_row(const RunInfo& run, const Step& step, Duration took, const RunOptions& waits);
+
+ private:
+  struct Cache {
+    std::string table;            // as the fence row names it; empty: none
+    std::vector<StepId> applied;  // if there is one
+    bool adopted = false;         // otherwise Syzygy has created it, and gives it up if it refuses a row
+    bool wants_table = false;     // the database is new, and lacks TargetOptions::new_table
+  };
+
+  [[nodiscard]] std::vector<StepId> applied_after(const Step& step) const;
+  Sql<void> make_new_table(const RunOptions& waits);
+
+  TargetSession& session_;
+  Driver& db_ = session_.db();
+  Ledger& ledger_ = session_.ledger();
+  const TargetOptions& options_ = session_.options();
+  std::optional<Cache> cache_;
+};
+
+}  // namespace syzygy::migration

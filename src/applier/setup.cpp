@@ -1,0 +1,124 @@
+#include "applier/setup.h"
+
+#include <chrono>
+
+namespace syzygy::migration {
+
+Result<Identity> TargetSetup::identity() {
+  auto fence =
+      session_.with_retries<std::optional<Ledger::Fence>>("read the fence", [&]() -> Sql<std::optional<Ledger::Fence>> {
+        auto version = ledger_.version();
+        if (!version) return std::unexpected(version.error());
+        if (*version == 0) return std::nullopt;
+        return ledger_.fence();
+      });
+  if (!fence) return std::unexpected(fence.error());
+  auto identity = session_.read_identity();
+  if (identity && fence->has_value() && !is_copied((*fence)->id, *identity)) {
+    identity->id = (*fence)->id;
+    identity->target = (*fence)->target;
+  }
+  return identity;
+}
+
+Result<Identity> TargetSetup::identity(const Snapshot& seen) {
+  auto identity = session_.read_identity();
+  if (identity) {
+    identity->id = seen.id;
+    identity->target = seen.target;
+  }
+  return identity;
+}
+
+Result<void> TargetSetup::prepare() {
+  const Deadline deadline(options_.connect_timeout + std::chrono::seconds(20));
+  for (;;) {
+    auto here = session_.read_identity();
+    if (!here) return std::unexpected(here.error());
+    auto ready = session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(*here); });
+    if (!ready) return std::unexpected(ready.error());
+    if (*ready) return {};
+    if (deadline.over()) {
+      return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
+                     db_.describe() +
+                         ": timed out waiting for a lock to create or upgrade Syzygy's tables. Another migration or "
+                         "Syzygy process holds it. Wait for that session to end, then rerun this command.");
+    }
+    static_cast<void>(pause(std::chrono::milliseconds(20), {}));
+  }
+}
+
+Result<void> TargetSetup::bind() {
+  if (options_.target.empty()) return {};
+  auto recorded = session_.with_retries<std::string>("record the target name", [&]() -> Sql<std::string> {
+    auto fence = ledger_.fence();
+    if (!fence) return std::unexpected(fence.error());
+    if (fence->has_value() && is_copied((*fence)->id, session_.identity()))
+      return "";  // this role may not record the copy
+    if (!fence->has_value() || !(*fence)->target.empty()) return fence->has_value() ? (*fence)->target : "";
+    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    if (!fence->has_value() || !(*fence)->target.empty()) {
+      db_.rollback();
+      return fence->has_value() ? (*fence)->target : "";
+    }
+    if (auto written = ledger_.write_target(options_.target); !written) return std::unexpected(written.error());
+    if (auto done = db_.commit(); !done) return std::unexpected(done.error());
+    return options_.target;
+  });
+  if (!recorded) return std::unexpected(recorded.error());
+  if (auto refused = refuses_other_name(db_.describe(), options_, *recorded)) return std::unexpected(*refused);
+  return {};
+}
+
+Result<std::string> TargetSetup::rebind(std::string_view who, std::string_view reason) {
+  return session_.with_retries<std::string>("record the target name", [&]() -> Sql<std::string> {
+    if (auto begun = db_.begin_write(); !begun) return std::unexpected(begun.error());
+    auto fence = ledger_.lock_fence(false);
+    if (!fence) return std::unexpected(fence.error());
+    if (!fence->has_value()) {
+      return std::unexpected(SqlError{SqlError::Kind::kRefused, "the fence row is missing", "", 0});
+    }
+    std::string previous = (*fence)->target;
+    auto written = ledger_.write_target(options_.target);
+    // The last token was granted for another name or database. This target's record does not know it, and would
+    // conclude that the store had lost data. Only an unfenced run can still be active.
+    const bool over = (*fence)->claim.fenced || (*fence)->claim.ended;
+    if (written && over) written = ledger_.forget_claims();
+    if (written) written = ledger_.write_schema(who);
+    if (written) {
+      written = ledger_.write_audit({"rebind", StepId{},
+                                     "from " + (previous.empty() ? "no name" : previous) + " to " + options_.target,
+                                     std::string(who), std::string(reason), Instant{}, (*fence)->claim.token});
+    }
+    if (written) written = db_.commit();
+    if (!written) return std::unexpected(written.error());
+    return previous;
+  });
+}
+
+// False: another process holds the lock; try again.
+Sql<bool> TargetSetup::try_prepare(const Identity& here) {
+  auto version = ledger_.version();
+  if (!version) return std::unexpected(version.error());
+  bool copied = false;
+  if (*version == kLedgerVersion) {
+    auto id = ledger_.id();
+    if (!id) return std::unexpected(id.error());
+    copied = id->has_value() && is_copied(**id, here);
+    if (id->has_value() && !copied) return true;
+  }
+  auto prepared = ledger_.prepare(here);
+  if (prepared) return prepared;
+  // After a lock timeout, or if another process has just created the object, check again.
+  if (prepared.error().kind == SqlError::Kind::kLockTimeout) return false;
+  // A read-only role can still vote. Its snapshots treat the database as a copy.
+  if (copied &&
+      (prepared.error().kind == SqlError::Kind::kRights || prepared.error().kind == SqlError::Kind::kReadOnly)) {
+    return true;
+  }
+  return prepared;
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,94 @@
+#include "applier/steps/keyed_backfill.h"
+
+#include <utility>
+
+#include "applier/progress.h"
+
+namespace syzygy::migration {
+
+ApplyResult KeyedBackfillOperation::apply() {
+  Backfilling& backfilling = db_.backfilling();
+  auto statement = read_batched(backfilling.dialect(), record_.statement);
+  if (!statement) return refuse(statement.error());
+  record_.table = statement->table_sql;
+  if (auto ended = run_.read_earlier()) return std::move(*ended);
+  const BackfillStart start =
+      earlier_ && !earlier_->key.empty()
+          ? where_to_start(backfilling.dialect(), earlier_->for_planner(), step_.step, record_.statement)
+          : BackfillStart::kFromStart;
+  if (start == BackfillStart::kRefused) return run_.fail(edited_backfill_text(step_.step.id, options_.command_flags));
+  const bool from_start = start == BackfillStart::kFromStart;
+
+  std::expected<KeyedTable, std::string> table;
+  if (auto ended = run_.read_with_retries([&] { return inspect(*statement, from_start, table); }))
+    return std::move(*ended);
+  if (!table) return refuse(table.error());
+  if (!from_start && !same_tokens(backfilling.dialect(), earlier_->table, record_.table)) {
+    return refuse("it continues the backfill of another table, " + earlier_->table + ". Restore the table's name");
+  }
+  if (record_.last_key.empty() && !earlier_) return record_empty();
+  if (auto ended = run_.create_table()) return std::move(*ended);
+  run_.warn_of_triggers(table->triggers);
+
+  record_.background = step_.backfill->background;
+  if (record_.background) record_.incarnation = {};
+  const auto mark = [&] { return ledger_.write_keyed_backfill(step_.step, record_.background); };
+  if (auto ended = run_.begin(from_start, [] { return Sql<void>{}; }, mark)) return std::move(*ended);
+  if (auto ended = run_.read_with_retries([&] { return reread(); })) return std::move(*ended);
+  if (record_.background) {
+    runner_.tool_history().invalidate();
+    run_.report_state("queued as a background backfill of about " + std::to_string(record_.total) + " rows");
+    return Applied{run_.elapsed(), context_.options.last};
+  }
+  const std::string what = batched_text(*statement);
+  const auto cursor = key_cursor(db_, backfills_, std::move(*statement), record_, *table, options_.backfill.batch_rows);
+  return run_.run(*cursor, what);
+}
+
+// Completes record_, unless `table` is an error afterwards. A backfill keeps its first key and settings.
+Sql<void> KeyedBackfillOperation::inspect(const BatchedStatement& statement, bool from_start,
+                                          std::expected<KeyedTable, std::string>& table) {
+  Backfilling& backfilling = db_.backfilling();
+  auto settings = from_start ? backfilling.current_settings() : Sql<std::string>(earlier_->settings);
+  if (!settings) return std::unexpected(settings.error());
+  record_.settings = std::move(*settings);
+  auto inspected =
+      inspect_backfill(backfilling, record_.settings, statement, from_start ? step_.backfill->by : earlier_->key);
+  if (!inspected) return std::unexpected(inspected.error());
+  table = std::move(*inspected);
+  if (!table) return {};
+  record_.key = table->key;
+  if (from_start) return measure_backfill(backfilling, statement, record_);
+  record_.last_key = earlier_->last_key;
+  return {};
+}
+
+// A worker may have moved the cursor until begin() replaced it.
+Sql<void> KeyedBackfillOperation::reread() {
+  auto stored = backfills_.incomplete(step_.step.id);
+  if (!stored) return std::unexpected(stored.error());
+  if (*stored && (*stored)->incarnation == record_.incarnation) {
+    record_ = std::move(**stored);
+  } else if (!record_.background) {
+    return std::unexpected(SqlError{SqlError::Kind::kLost, "another process has taken over the backfill", "", 0});
+  }
+  return {};
+}
+
+ApplyResult KeyedBackfillOperation::record_empty() {
+  const TransactionBody body = [&](const RunOptions& waits) {
+    auto done = runner_.require_pending();
+    if (done) done = runner_.tool_history().prepare_database(waits);
+    return done ? runner_.write_done(run_.elapsed(), waits) : done;
+  };
+  auto ended = runner_.in_transaction({.kill_points = {"target_step_before_commit", "target_step_after_commit"}}, body);
+  if (ended) return std::move(*ended);
+  report(context_.progress, Progress::Kind::kNotice, "the table is empty, so the backfill is complete");
+  return Applied{run_.elapsed(), context_.options.last};
+}
+
+StepFailed KeyedBackfillOperation::refuse(const std::string& why) const {
+  return run_.fail("this statement cannot run as a backfill: " + why + ". This run has changed no row.");
+}
+
+}  // namespace syzygy::migration

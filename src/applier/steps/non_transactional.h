@@ -1,0 +1,32 @@
+// non_transactional.h - a step that cannot run in one transaction. The step lock fences it, and a mark records that
+// it has begun. repeat.h decides what may run again, and from where.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+
+#include "applier/steps/operation.h"
+
+namespace syzygy::migration {
+
+class NonTransactionalOperation final : public Operation {
+ public:
+  explicit NonTransactionalOperation(StepRunner& runner) : runner_(runner) {}
+
+  ApplyResult apply() override;
+
+ private:
+  EarlyResult take_step_lock();
+  ApplyResult run_outside(bool fenced);
+  EarlyResult write_mark(bool fenced, std::size_t& from);
+  std::expected<void, Rejection> run_remaining_statements(std::size_t from, std::size_t& finished);
+  ApplyResult record_failed(StepGuard guard, const Rejection& refused, std::size_t finished);
+
+  StepRunner& runner_;
+  const StepContext& context_ = runner_.context();
+  const PlannedStep& step_ = context_.step;
+  Driver& db_ = runner_.session().db();
+  Ledger& ledger_ = runner_.session().ledger();
+};
+
+}  // namespace syzygy::migration

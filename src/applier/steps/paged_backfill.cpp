@@ -1,0 +1,46 @@
+#include "applier/steps/paged_backfill.h"
+
+#include <utility>
+
+#include "applier/backfill/page_cursor.h"
+#include "applier/progress.h"
+
+namespace syzygy::migration {
+
+ApplyResult PagedBackfillOperation::apply() {
+  record_.table = backfill_.table;
+  // These steps ran before the table of backfills existed, and must keep running for a role that cannot use it.
+  EarlyResult ended = run_.read_earlier();
+  if (!ended) ended = run_.create_table();
+  if (const auto* failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
+      failed != nullptr && db_.classify(failed->sql_state) == ErrorClass::kInsufficientPrivilege) {
+    runner_.reporter().warn_once(context_.progress,
+                                 "syzygy backfill cannot show or pause this backfill: " + failed->words);
+    run_.skip_record();
+  } else if (ended) {
+    return std::move(*ended);
+  }
+
+  PageCursor cursor(db_, ledger_, context_.run, step_.step, backfill_);
+  SideEffects effects;
+  const auto open = [&]() -> Sql<void> {
+    if (auto opened = cursor.open(); !opened) return opened;
+    auto seen = db_.split_support()->read_side_effects(backfill_);
+    if (!seen) return std::unexpected(seen.error());
+    effects = std::move(*seen);
+    record_.done = cursor.page();
+    record_.total = cursor.pages();
+    return {};
+  };
+  if (auto stopped = run_.begin(true, open, [&] { return cursor.write_start(); })) return std::move(*stopped);
+  run_.warn_of_triggers(effects.triggers);
+  if (effects.rows_hidden) run_.warn("skips the rows that row-level security hides from this role");
+
+  ApplyResult result = run_.run(cursor, "filling " + one_shown_line(backfill_.table + ": " + backfill_.set));
+  if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {
+    failed->message += "\nA helper column and its trigger remain on " + backfill_.table + ". " + effects.bridge_removal;
+  }
+  return result;
+}
+
+}  // namespace syzygy::migration

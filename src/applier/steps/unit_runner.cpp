@@ -1,0 +1,159 @@
+#include "applier/steps/unit_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "applier/progress.h"
+#include "applier/repeat.h"
+#include "applier/statements.h"
+
+namespace syzygy::migration {
+
+std::size_t end_of_unit(const PlannedStep& step, std::size_t index) {
+  const std::size_t count = step.statements.size();
+  std::size_t last = index;
+  if (index < count && bracket_of(step.statements[index].text) == Bracket::kOpens) {
+    while (last + 1 < count && bracket_of(step.statements[last].text) != Bracket::kCloses) ++last;
+  }
+  return last + 1;
+}
+
+LockRequest locks_of_unit(const PlannedStep& step, std::size_t index) {
+  return builds_concurrently(step, index) ? LockRequest{} : lock_request(step, index, end_of_unit(step, index));
+}
+
+std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t end) {
+  // After COMMIT AND CHAIN, a statement cannot be retried by itself.
+  const bool inside = db_.in_transaction();
+  const bool alone = !inside && end == index + 1;
+  LockWaiter waiter = runner_.lock_waiter(inside ? LockRequest{} : locks_of_unit(step_, index));
+  const YieldPolicy yield = alone ? yield_policy(index) : YieldPolicy::kNever;
+  const bool keeps_waiting = yield == YieldPolicy::kWhileWaiting;
+  const bool repeatable = alone && is_one_change(step_, index);
+  for (int attempt = 1;; ++attempt) {
+    if (auto free = waiter.wait_until_free(); !free) return free;
+    waiter.set_limit(lock_limit(index, alone, yield, waiter));
+    if (auto limited = db_.prepare_outside(waiter.limit()); !limited)
+      return std::unexpected(Rejection{limited.error(), index, ""});
+    const bool wraps = repeatable && needs_transaction(index, waiter);
+    waiter.note_server_timeout(wraps ? options_.lock_timeout : waiter.limit());
+    const auto began = Steady::now();
+    const RunOptions waits =
+        runner_.reporter().run_options(context_, one_shown_line(step_.statements[index].text), yield, attempt);
+    auto done = wraps || end > index + 1 ? run_together(index, end, waiter, waits) : run_alone(index, waits);
+    if (done) return {};
+
+    Rejection& refused = done.error();
+    if (keeps_waiting && refused.error.kind == SqlError::Kind::kYielded) {
+      refused.error = db_.lock_timeout_error(
+          "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock");
+    }
+    if (keeps_waiting) waiter.set_limit(std::clamp(since(began), Duration{1}, std::max(waiter.limit(), Duration{1})));
+    if (refused.unfinished || inside || leaves_unnamed_index(step_, index)) return done;
+    if (!waiter.retries(refused, since(began))) return done;
+  }
+}
+
+// For a statement that runs by itself.
+YieldPolicy UnitRunner::yield_policy(std::size_t index) const {
+  // A statement that cannot be repeated keeps waiting as long as it blocks no session. A pooler hides whether it does.
+  if (direct_ && options_.lock_timeout.count() > 0 && commits_itself(step_, index) == Commits::kLikely)
+    return YieldPolicy::kWhileWaiting;
+  return is_one_change(step_, index) ? YieldPolicy::kToBlockedSessions : YieldPolicy::kNever;
+}
+
+Duration UnitRunner::lock_limit(std::size_t index, bool alone, YieldPolicy yield, const LockWaiter& waiter) const {
+  // CONCURRENTLY blocks no reads or writes, but waits for all other transactions. A lock timeout would fail it there
+  // and leave an INVALID index.
+  if (builds_concurrently(step_, index)) return Duration{0};
+  if (yield == YieldPolicy::kWhileWaiting) return options_.lock_patience;
+  return alone && waiter.blocks_others() ? waiter.budget() : options_.lock_timeout;
+}
+
+// Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler.
+bool UnitRunner::needs_transaction(std::size_t index, const LockWaiter& waiter) const {
+  return waiter.blocks_others() && (waiter.locks_found() > 1 || !direct_) &&
+         step_.analyses[index].in_transaction == InTransaction::kAllowed &&
+         bracket_of(step_.statements[index].text) == Bracket::kNone;
+}
+
+// First removes or completes what an earlier run has left of the statement.
+std::expected<void, Rejection> UnitRunner::run_alone(std::size_t index, const RunOptions& waits) {
+  const auto refused = [&](SqlError error) { return std::unexpected(Rejection{std::move(error), index, ""}); };
+  Recovery* recovery = index < step_.analyses.size() ? db_.recovery() : nullptr;
+  if (recovery != nullptr) {
+    if (auto clean = without_invalid_indexes(*recovery, step_.analyses[index]); !clean) return refused(clean.error());
+    const auto rest = recovery->rest_of(step_.analyses[index]);
+    if (!rest) return refused(rest.error());
+    if (*rest) {
+      report(context_.progress, Progress::Kind::kNotice,
+             "completing a statement that an earlier run left unfinished: " + **rest);
+      if (auto done = db_.run(**rest, runner_.reporter().run_options(context_, **rest, YieldPolicy::kNever)); !done)
+        return refused(done.error());
+      return {};
+    }
+  }
+  if (auto checked = sender_.warn_of_hidden_rows(index, waits); !checked) return refused(checked.error());
+  const Commits commits = recovery == nullptr ? Commits::kNever : commits_itself(step_, index);
+  const auto before = commits == Commits::kNever ? std::nullopt : recovery->transactions_begun();
+  if (context_.stop.stop_requested()) return refused(stopped_error());
+  waits.on_statement(index);
+  auto done = db_.run(step_.statements[index].sql(), waits);
+  if (done) return {};
+  Rejection failed{std::move(done.error()), index, ""};
+  if (commits != Commits::kNever && failed.error.kind != SqlError::Kind::kLost) {
+    const auto after = before ? recovery->transactions_begun() : std::nullopt;
+    // Its own transaction, and that of the query.
+    failed.unfinished = before && after ? *after > *before + 2 : commits == Commits::kLikely;
+  }
+  return std::unexpected(std::move(failed));
+}
+
+std::expected<void, Rejection> UnitRunner::run_together(std::size_t from, std::size_t end, LockWaiter& waiter,
+                                                        const RunOptions& waits) {
+  if (context_.stop.stop_requested()) {
+    return std::unexpected(Rejection{stopped_error(), from, ""});
+  }
+  const std::string& first = step_.statements[from].text;
+  const bool own = bracket_of(first) == Bracket::kOpens;
+  auto done = own ? db_.submit({first, from}, waits) : db_.begin_write();
+  if (done && own && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(options_.lock_timeout);
+  if (done) done = sender_.submit_statements(own ? from + 1 : from, end, waiter, waits);
+  if (done && !own) done = db_.submit({"commit", from}, waits);
+  if (done) done = db_.send();
+  if (done) return {};
+  db_.rollback();
+  return std::unexpected(rejection_of(std::move(done.error()), from, ""));
+}
+
+Sql<void> UnitRunner::without_invalid_indexes(Recovery& recovery, const Analysis& analysis) {
+  const auto began = Steady::now();
+  for (;;) {
+    auto builder = recovery.index_builder(analysis);
+    if (!builder) return std::unexpected(builder.error());
+    if (!*builder) break;
+    if (options_.lock_patience.count() > 0 && since(began) >= options_.lock_patience) {
+      return std::unexpected(SqlError{
+          SqlError::Kind::kRefused,
+          (*builder)->session + " is still building this index after " + in_words(since(began)) + " (--lock-patience)",
+          "", 0});
+    }
+    tell(context_.progress,
+         {.kind = Progress::Kind::kBlocked,
+          .text = "waiting for another session to finish building this index: " + (*builder)->session,
+          .blocker = *builder,
+          .waited = since(began)});
+    if (!pause(options_.poll_interval, context_.stop)) {
+      return std::unexpected(stopped_error());
+    }
+  }
+  auto dropped = recovery.drop_invalid_indexes(analysis);
+  if (!dropped) return std::unexpected(dropped.error());
+  for (const std::string& name : *dropped) {
+    report(context_.progress, Progress::Kind::kIndexDropped,
+           "dropped the INVALID index " + name + " left by an earlier build; rebuilding it");
+  }
+  return {};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,65 @@
+#include "applier/steps/validator.h"
+
+#include <utility>
+
+#include "applier/progress.h"
+#include "applier/statements.h"
+#include "applier/steps/statement_sender.h"
+
+namespace syzygy::migration {
+
+EarlyResult ConstraintValidator::validate(std::size_t index, const Validation& validation) {
+  if (auto ended = run_on_behalf(index, {validation.drop(), validation.add()}, Leftover::kNothing)) return ended;
+  EarlyResult ended = run_on_behalf(index, {validation.validate()}, Leftover::kResumes);
+  auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
+  const std::string remains =
+      "Until the migration is rerun, a temporary constraint rejects updates of the rows that "
+      "violate it. To remove it now, run:\n" +
+      validation.drop() + ";";
+  // Dropping it needs a lock, which an applier that was told to stop must not wait for.
+  if (ended && std::holds_alternative<Cancelled>(*ended)) {
+    tell(context_.progress, {.kind = Progress::Kind::kNotice, .text = "warning: " + remains, .blocker = std::nullopt});
+  }
+  if (failed == nullptr) return ended;
+
+  failed->nothing_left = !run_on_behalf(index, {validation.drop()}, Leftover::kResumes);
+  failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->words;
+  const bool about_rows = db_.classify(failed->sql_state) == ErrorClass::kInvalidData;
+  failed->message += "\ndetail: migration " + step_.step.id.value + " was not applied, because the rows of " +
+                     validation.table + (about_rows ? " failed verification." : " could not be verified.");
+  if (!failed->nothing_left) failed->message += " " + remains;
+  failed->message += "\nhint: " + (about_rows ? validation.hint : "Fix the error and rerun the command.");
+  return ended;
+}
+
+EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vector<std::string>& statements,
+                                               Leftover left) {
+  LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
+  for (TableLock& lock : table_locks(analyze_statement(Dialect::kPostgres, statements.back()))) {
+    request.wanted.push_back({std::move(lock), index, request.settings.size()});
+  }
+  LockWaiter waiter = runner_.lock_waiter(std::move(request));
+  waiter.allow_reconnect();
+  const TransactionBody body = [&](const RunOptions& waits) {
+    auto done = runner_.require_pending();
+    if (done) done = runner_.pin_server();
+    if (done) done = db_.write({"set local client_min_messages = warning"});
+    if (done) done = StatementSender(runner_).submit_settings(index, waits);
+    for (std::size_t i = 0; i < index; ++i) {
+      if (sets_lock_timeout(step_, i)) waiter.note_migration_timeout();
+    }
+    if (done) done = waiter.take_locks(index);
+    for (const std::string& statement : statements) {
+      if (done) done = db_.submit({statement, index}, waits);
+    }
+    return done ? db_.reset_session() : done;
+  };
+  return runner_.in_transaction({.kill_points = {"target_batch_before_commit", "target_batch_after_commit"},
+                                 .left = left,
+                                 .waiter = &waiter,
+                                 .statement = index,
+                                 .what = one_shown_line(statements.back())},
+                                body);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,34 @@
+// validator.h - adds a CHECK and validates it, as the block in sql/generated/validation.h does for other tools.
+//
+// Each statement runs in a transaction of its own behind the fence. All of them can be repeated, so an interrupted
+// validation needs no mark and no operator: the next run starts over.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "applier/execution/runner.h"
+#include "migration/sql/generated/validation.h"
+
+namespace syzygy::migration {
+
+class ConstraintValidator {
+ public:
+  explicit ConstraintValidator(StepRunner& runner) : runner_(runner) {}
+
+  // nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
+  // `index` is the statement of the step that it works for.
+  EarlyResult validate(std::size_t index, const Validation& validation);
+  // Runs generated SQL for statement `index` in one transaction, under the settings that precede that statement. The
+  // last of `statements` takes the strongest lock.
+  EarlyResult run_on_behalf(std::size_t index, const std::vector<std::string>& statements, Leftover left);
+
+ private:
+  StepRunner& runner_;
+  const StepContext& context_ = runner_.context();
+  const PlannedStep& step_ = context_.step;
+  Driver& db_ = runner_.session().db();
+};
+
+}  // namespace syzygy::migration

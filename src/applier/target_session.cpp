@@ -1,0 +1,22 @@
+#include "applier/target_session.h"
+
+#include <memory>
+#include <utility>
+
+namespace syzygy::migration {
+
+TargetSession::TargetSession(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options)
+    : options_(std::move(options)),
+      db_(std::move(driver)),
+      replicas_(std::move(replicas)),
+      ledger_(*db_, options_.application),
+      backfills_(*db_, options_.application) {}
+
+Result<Identity> TargetSession::read_identity() {
+  if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+  auto here = db_->identity();
+  if (here) identity_ = *here;
+  return here;
+}
+
+}  // namespace syzygy::migration

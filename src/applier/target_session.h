@@ -1,0 +1,83 @@
+// target_session.h - the connection to a target, and Syzygy's tables in it. Every part of the applier works through it.
+//
+// The parts keep references to it and to each other. GuardedTarget owns them all, and they belong to its thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "applier/replicas.h"
+#include "applier/target.h"
+#include "db/driver.h"
+#include "db/pacing.h"
+#include "history/backfill_table.h"
+#include "history/ledger.h"
+
+namespace syzygy::migration {
+
+class TargetSession {
+ public:
+  TargetSession(std::unique_ptr<Driver> driver, Replicas replicas, TargetOptions options);
+
+  [[nodiscard]] const TargetOptions& options() const { return options_; }
+  [[nodiscard]] std::string describe() const { return db_->describe(); }
+  Driver& db() { return *db_; }
+  Replicas& replicas() { return replicas_; }
+  Ledger& ledger() { return ledger_; }
+  BackfillTable& backfills() { return backfills_; }
+
+  // Connects, and reads the identity without what the fence row says. REQUIRES: no transaction.
+  Result<Identity> read_identity();
+  // The last one read, for use inside a transaction.
+  [[nodiscard]] const Identity& identity() const { return identity_; }
+
+  // During a break-glass run this session holds the step lock, so a new session cannot replace it.
+  [[nodiscard]] bool in_break_glass() const { return break_glass_; }
+  void set_break_glass(bool active) { break_glass_ = active; }
+
+  // Runs `call`, which must be repeatable. Retries it after a lock timeout, and once on a new session if the idle one
+  // has died. `doing` completes "could not ...".
+  template <class T>
+  Result<T> with_retries(std::string_view doing, const std::function<Sql<T>()>& call);
+
+ private:
+  TargetOptions options_;
+  std::unique_ptr<Driver> db_;
+  Replicas replicas_;
+  Ledger ledger_;
+  BackfillTable backfills_;
+  Identity identity_;
+  bool break_glass_ = false;
+};
+
+template <class T>
+Result<T> TargetSession::with_retries(std::string_view doing, const std::function<Sql<T>()>& call) {
+  bool fresh = !db_->connected();
+  Backoff backoff(options_.retry_delay_min, options_.retry_delay_max);
+  for (int attempt = 1;; ++attempt) {
+    if (auto connected = db_->connect(); !connected) return std::unexpected(connected.error());
+    Sql<T> result = call();
+    if (result) {
+      if constexpr (std::is_void_v<T>) {
+        return {};
+      } else {
+        return std::move(*result);
+      }
+    }
+    db_->rollback();
+    // An idle session may have died. In a break-glass run a new session would lack the lock, so settle() has to take it
+    // again.
+    if (result.error().kind == SqlError::Kind::kLost && !std::exchange(fresh, true) && !break_glass_) continue;
+    // SQLite also blocks readers while a writer commits.
+    if (result.error().kind == SqlError::Kind::kLockTimeout && attempt < options_.lock_attempts) {
+      static_cast<void>(pause(backoff.next(), {}));
+      continue;
+    }
+    return std::unexpected(to_error(result.error(), *db_, doing));
+  }
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,12 @@
+// error_class.h - the meaning of PostgreSQL's SQLSTATE codes, for callers that must not know them.
+#pragma once
+
+#include <string_view>
+
+#include "db/driver.h"
+
+namespace syzygy::migration {
+
+ErrorClass classify_sqlstate(std::string_view state);
+
+}  // namespace syzygy::migration

@@ -1,0 +1,51 @@
+// split_support.h - what the files that `split` writes need from a database: to walk a table page by page, and to
+// verify a copied column.
+//
+// It is an optional part of a Driver, like those in capabilities.h.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "db/connection.h"
+#include "migration/rewrite/backfill.h"
+#include "migration/sql/generated/legacy_swap.h"
+#include "migration/sql/generated/validation.h"
+
+namespace syzygy::migration {
+
+struct TableLayout {
+  std::uint64_t pages = 0;    // of the largest partition
+  std::string files;          // changes when the table is rewritten, which moves its rows to other pages
+  bool scans_ranges = true;   // the server can read a range of pages without reading the others
+  std::string rows_per_page;  // at most
+};
+
+// What a backfill does to the table besides filling it, and what it belongs to.
+struct SideEffects {
+  std::string triggers;  // of the application, that it fires
+  bool rows_hidden = false;
+  std::string bridge_removal;  // how to remove the helper column and its triggers; empty if it has none
+};
+
+class SplitSupport {
+ public:
+  virtual ~SplitSupport() = default;
+
+  virtual Sql<TableLayout> read_layout(const std::string& table) = 0;
+  virtual Sql<SideEffects> read_side_effects(const Backfill& backfill) = 0;
+  // The condition that a row is in the pages from `from` up to `end`.
+  [[nodiscard]] virtual std::string in_pages(const TableLayout& layout, std::uint64_t from,
+                                             std::uint64_t end) const = 0;
+  // Fills up to `limit` of the remaining rows. It reads the whole table, and locks only what it finds.
+  [[nodiscard]] virtual std::string fill_remaining(const Backfill& backfill, int limit) const = 0;
+  // The condition that this statement has found no row. REQUIRES: its transaction.
+  [[nodiscard]] virtual std::string none_filled() const = 0;
+
+  // The check that proves a copied column equal to its original, derived from the live catalog. `index` is that of the
+  // swap's statement, and makes the constraint's name unique.
+  virtual Sql<Validation> verification_for(const LegacySwap& swap, std::size_t index) = 0;
+};
+
+}  // namespace syzygy::migration
