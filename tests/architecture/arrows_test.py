@@ -96,6 +96,15 @@ def against_the_arrows(path: str, text: str) -> list[str]:
     return wrong
 
 
+# The applier and the history work with every kind of database, so they see one only through db/driver.h.
+NEUTRAL = ("src/applier", "src/history")
+OF_ONE_DATABASE = re.compile(
+    r'pg_catalog|libpq|\bctid\b|"db/(?:postgres|sqlite)/|<sqlite3\.h>'
+    r'|"(?:[0-9][0-9A-Z]|F0|HV|P0|XX)[0-9A-Z]{3}"'  # a SQLSTATE
+    r"|state\.(?:starts_with|substr|compare)\("  # a class of them
+)
+
+
 # What each program is linked from. Two types of one name in it are one type to the linker, which takes the destructor of either.
 PROGRAMS = {
     "syzygy": (
@@ -184,11 +193,13 @@ class Arrows(unittest.TestCase):
         self.assertEqual(["a::B is in x and in y"], defined_twice({"x": one, "y": one}))
         self.assertEqual([], defined_twice({"x": one, "y": hidden}))
 
-    def test_postgresql_catalog_is_read_only_in_its_folder(self) -> None:
+    def test_what_is_specific_to_a_database_stays_in_its_folder(self) -> None:
         names = (path.relative_to(ROOT).as_posix() for path in sources())
-        neutral = [name for name in names if folder_of(name) in ("src/applier", "src/history")]
+        neutral = [name for name in names if folder_of(name) in NEUTRAL]
         self.assertGreater(len(neutral), 20)
-        self.assertEqual([], [name for name in neutral if re.search(r"pg_catalog|libpq|\bctid\b", (ROOT / name).read_text())])
+        self.assertEqual([], [(name, found) for name in neutral for found in OF_ONE_DATABASE.findall((ROOT / name).read_text())])
+        for line in ('#include "db/postgres/locks.h"', 'state == "42P01"', 'kRaised = "P0001"', 'sql_state.starts_with("23")'):
+            self.assertRegex(line, OF_ONE_DATABASE)
 
     def test_link_lines_say_the_same(self) -> None:
         heart = (ROOT / "src/round/CMakeLists.txt").read_text()
