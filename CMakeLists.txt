@@ -14,9 +14,11 @@ include(cmake/libraries.cmake)
 
 # One target per folder, in the order of dependency (see CONTRIBUTING.md for the arrows).
 foreach(folder IN ITEMS
-    src/base src/access src/address src/round src/store src/engine proto src/api src/notify
-    src/transport/listen src/transport/wire src/transport/grpc src/transport/http src/migration src/db src/history src/applier
-    src/workload src/verify
+    src/shared/base src/shared/address proto
+    src/coordinator/access src/coordinator/round src/coordinator/store src/coordinator/engine src/coordinator/api src/coordinator/notify
+    src/coordinator/transport/listen src/coordinator/transport/wire src/coordinator/transport/grpc src/coordinator/transport/http
+    src/migration
+    src/target/db src/target/history src/target/applier src/target/workload src/target/verify
     daemon client/cpp client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

@@ -18,7 +18,9 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # A class that stands behind a header keeps helpers of its own file; in a unity build that file looks like a header.
   target_compile_options(syzygy_options INTERFACE -Wno-subobject-linkage)
 endif()
-target_include_directories(syzygy_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
+# A header is included by its component, as in "round/step.h", whichever group of src/ the component is in.
+target_include_directories(syzygy_options INTERFACE
+  ${CMAKE_SOURCE_DIR}/src/shared ${CMAKE_SOURCE_DIR}/src/coordinator ${CMAKE_SOURCE_DIR}/src/target ${CMAKE_SOURCE_DIR}/src ${CMAKE_SOURCE_DIR})
 if(SYZYGY_KILL_POINTS)
   target_compile_definitions(syzygy_options INTERFACE SYZYGY_KILL_POINTS=1)
 endif()

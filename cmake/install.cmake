@@ -40,7 +40,7 @@ install(DIRECTORY client/cpp/installed/ DESTINATION ${headers} COMPONENT develop
 foreach(name IN ITEMS boot_clock client endpoints next_move session stop)
   install(FILES client/cpp/${name}.h DESTINATION ${headers}/client/cpp COMPONENT development)
 endforeach()
-install(FILES src/base/ids.h src/base/result.h src/base/time.h src/base/version.h DESTINATION ${headers}/base COMPONENT development)
+install(FILES src/shared/base/ids.h src/shared/base/result.h src/shared/base/time.h src/shared/base/version.h DESTINATION ${headers}/base COMPONENT development)
 install(FILES ${CMAKE_BINARY_DIR}/proto/syzygy/v1/syzygy.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/syzygy.grpc.pb.h
   ${CMAKE_BINARY_DIR}/proto/syzygy/v1/audit.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/audit.grpc.pb.h
   ${CMAKE_BINARY_DIR}/proto/syzygy/v1/activity.pb.h ${CMAKE_BINARY_DIR}/proto/syzygy/v1/activity.grpc.pb.h

@@ -18,10 +18,10 @@ add_compile_options(-w)  # the parent's warnings, which may be errors, are meant
 # Replaces the function in compiler.cmake, which passes Syzygy's warnings on to every target that links the library.
 function(syzygy_library name)
   add_library(${name} STATIC ${ARGN})
-  target_include_directories(${name} SYSTEM PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR})
+  target_include_directories(${name} SYSTEM PUBLIC ${PROJECT_SOURCE_DIR}/src/shared ${PROJECT_SOURCE_DIR})
 endfunction()
 
-foreach(folder IN ITEMS src/base proto client/cpp)
+foreach(folder IN ITEMS src/shared/base proto client/cpp)
   add_subdirectory(${folder} EXCLUDE_FROM_ALL)
 endforeach()
 target_include_directories(syzygy_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR}/client/cpp/installed)

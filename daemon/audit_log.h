@@ -1,4 +1,5 @@
-// audit_log.h - the audit log in the daemon's store: one record whose history rows form the hash chain (src/access).
+// audit_log.h - the audit log in the daemon's store: one record whose history rows form the hash chain
+// (src/coordinator/access).
 //
 // Daemons that share a store append to the same chain by compare-and-swap. Owns one thread, which writes queued entries
 // in batches. Thread-safe, but do not call stop() from a callback. The store must outlive it.

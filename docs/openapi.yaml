@@ -870,7 +870,7 @@ components:
           description: "in a join: what the step does, such as \"drop users.fax\"; at most 200 bytes, not hashed"
     Plan:
       type: object
-      description: "Canonical encoding and hash: src/base/plan.h. An opaque plan has one step."
+      description: "Canonical encoding and hash: src/shared/base/plan.h. An opaque plan has one step."
       properties:
         stage:
           $ref: "#/components/schemas/Stage"

@@ -35,7 +35,7 @@ add_custom_command(
   COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${CMAKE_CURRENT_BINARY_DIR} ${HEALTH}
   DEPENDS ${HEALTH}
   VERBATIM)
-# All that the build writes itself and the sources include; src/transport/http adds its own.
+# All that the build writes itself and the sources include; src/coordinator/transport/http adds its own.
 if(PROJECT_IS_TOP_LEVEL)  # a parent project may have a target of this name
   add_custom_target(generated DEPENDS ${OUT}/v1/syzygy.pb.h ${OUT}/v1/syzygy.grpc.pb.h ${OUT}/v1/audit.pb.h ${OUT}/v1/audit.grpc.pb.h
     ${OUT}/v1/activity.pb.h ${OUT}/v1/activity.grpc.pb.h ${OUT}/rpc/status.pb.h ${HEALTH_OUT}/health.pb.h)

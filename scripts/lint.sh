@@ -26,8 +26,8 @@ check_scripts() {
   cat dev scripts/*.sh | sed '/^# shellcheck shell=/d' >build/dev.sh
   build/venv/bin/shellcheck --severity warning build/dev.sh .ci/run demo/run packaging/*.sh packaging/deb/{post,pre}* deploy/helm/syzygy/files/*
   # So do the dashboard's files.
-  local dashboard=src/transport/http/dashboard job
-  for job in $(sed -n 's/^foreach(job \(.*\))/\1/p' src/transport/http/CMakeLists.txt); do cat "$dashboard/$job.js"; done >build/dashboard.js
+  local dashboard=src/coordinator/transport/http/dashboard job
+  for job in $(sed -n 's/^foreach(job \(.*\))/\1/p' src/coordinator/transport/http/CMakeLists.txt); do cat "$dashboard/$job.js"; done >build/dashboard.js
   PATH=$PWD/build/venv/bin:$PATH npx --yes --silent oxlint@1.99.0 --config $dashboard/.oxlintrc.json --deny-warnings --no-ignore build/dashboard.js
 }
 
@@ -50,6 +50,6 @@ check_analyzer() {
   local enabled='-*,clang-analyzer-*,-clang-analyzer-optin.core.EnumCastOutOfRange,-clang-analyzer-optin.performance.Padding'
   install_packages build unit tidy
   build dev
-  find src client daemon -name '*.cpp' -not -path '*/example/*' -not -path src/notify/post.cpp -print0 |
+  find src client daemon -name '*.cpp' -not -path '*/example/*' -not -path src/coordinator/notify/post.cpp -print0 |
     xargs -0 -P "$jobs" -n 4 clang-tidy-19 -p build/dev --quiet --warnings-as-errors='*' --checks="$enabled" 2>/dev/null
 }

@@ -1,4 +1,4 @@
-"""No #include goes against the arrows, and src/round stays pure: no clock, random number, thread, Asio, input or output.
+"""No #include goes against the arrows, and src/coordinator/round stays pure: no clock, random number, thread, Asio, input or output.
 
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- client/cli;  db <- workload <- verify <- client/cli
@@ -17,21 +17,21 @@ ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else pathlib.Path(__fil
 # What the files of a folder may include: folders of the tree, by the first part of the path in the #include. `syzygy` is
 # what is generated from proto/.
 MAY_INCLUDE = {
-    "src/base": {"base"},
-    "src/access": {"access", "base"},
-    "src/address": {"address", "base"},
-    "src/round": {"round", "base"},
-    "src/store": {"store", "address", "base"},
+    "src/shared/base": {"base"},
+    "src/coordinator/access": {"access", "base"},
+    "src/shared/address": {"address", "base"},
+    "src/coordinator/round": {"round", "base"},
+    "src/coordinator/store": {"store", "address", "base"},
     "src/migration": {"migration", "base"},
-    "src/db": {"db", "migration", "address", "base"},
-    "src/history": {"history", "db", "migration", "base"},
-    "src/applier": {"applier", "history", "db", "migration", "address", "base"},
-    "src/workload": {"workload", "db", "migration", "base"},
-    "src/verify": {"verify", "workload", "db", "migration", "base"},
-    "src/engine": {"engine", "round", "store", "base"},
-    "src/api": {"api", "access", "engine", "round", "base"},
-    "src/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
-    "src/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
+    "src/target/db": {"db", "migration", "address", "base"},
+    "src/target/history": {"history", "db", "migration", "base"},
+    "src/target/applier": {"applier", "history", "db", "migration", "address", "base"},
+    "src/target/workload": {"workload", "db", "migration", "base"},
+    "src/target/verify": {"verify", "workload", "db", "migration", "base"},
+    "src/coordinator/engine": {"engine", "round", "store", "base"},
+    "src/coordinator/api": {"api", "access", "engine", "round", "base"},
+    "src/coordinator/notify": {"notify", "access", "address", "api", "engine", "round", "store", "base"},
+    "src/coordinator/transport": {"transport", "api", "access", "engine", "round", "base", "syzygy", "grpc"},
     "daemon": {"daemon", "transport", "notify", "api", "access", "engine", "round", "store", "address", "base", "syzygy"},
     "client/cpp": {"client/cpp", "base", "syzygy"},
     "client/cli": {
@@ -88,16 +88,16 @@ def against_the_arrows(path: str, text: str) -> list[str]:
         place = place_of(quoted) if quoted else None
         if place is not None and place not in MAY_INCLUDE[folder]:
             wrong.append(f'{path}: "{quoted}" is against the arrows: {folder} may include {sorted(MAY_INCLUDE[folder])}')
-        if folder == "src/round" and angled and IMPURE_HEADERS.fullmatch(angled):
+        if folder == "src/coordinator/round" and angled and IMPURE_HEADERS.fullmatch(angled):
             wrong.append(f"{path}: {angled} has no place in the pure core")
-    if folder == "src/round":
+    if folder == "src/coordinator/round":
         for word in IMPURE_WORDS.findall(COMMENT.sub("", text)):
             wrong.append(f"{path}: {word} has no place in the pure core")
     return wrong
 
 
 # The applier and the history work with every kind of database, so they see one only through db/driver.h.
-NEUTRAL = ("src/applier", "src/history")
+NEUTRAL = ("src/target/applier", "src/target/history")
 OF_ONE_DATABASE = re.compile(
     r'pg_catalog|libpq|\bctid\b|"db/(?:postgres|sqlite)/|<sqlite3\.h>'
     r'|"(?:[0-9][0-9A-Z]|F0|HV|P0|XX)[0-9A-Z]{3}"'  # a SQLSTATE
@@ -108,27 +108,27 @@ OF_ONE_DATABASE = re.compile(
 # What each program is linked from. Two types of one name in it are one type to the linker, which takes the destructor of either.
 PROGRAMS = {
     "syzygy": (
-        "src/base",
-        "src/access",
-        "src/address",
+        "src/shared/base",
+        "src/coordinator/access",
+        "src/shared/address",
         "src/migration",
-        "src/db",
-        "src/history",
-        "src/applier",
-        "src/workload",
-        "src/verify",
+        "src/target/db",
+        "src/target/history",
+        "src/target/applier",
+        "src/target/workload",
+        "src/target/verify",
         "client",
     ),
     "syzygyd": (
-        "src/base",
-        "src/access",
-        "src/address",
-        "src/round",
-        "src/store",
-        "src/engine",
-        "src/api",
-        "src/notify",
-        "src/transport",
+        "src/shared/base",
+        "src/coordinator/access",
+        "src/shared/address",
+        "src/coordinator/round",
+        "src/coordinator/store",
+        "src/coordinator/engine",
+        "src/coordinator/api",
+        "src/coordinator/notify",
+        "src/coordinator/transport",
         "daemon",
     ),
 }
@@ -202,35 +202,35 @@ class Arrows(unittest.TestCase):
             self.assertRegex(line, OF_ONE_DATABASE)
 
     def test_link_lines_say_the_same(self) -> None:
-        heart = (ROOT / "src/round/CMakeLists.txt").read_text()
+        heart = (ROOT / "src/coordinator/round/CMakeLists.txt").read_text()
         self.assertEqual(["PUBLIC syzygy_base"], re.findall(r"target_link_libraries\(syzygy_round ([^)]*)\)", heart))
-        store = (ROOT / "src/store/CMakeLists.txt").read_text()
+        store = (ROOT / "src/coordinator/store/CMakeLists.txt").read_text()
         self.assertNotRegex(store, "syzygy_round|syzygy_engine")
 
     def test_it_would_notice(self) -> None:
         for path, line in (
-            ("src/round/step.cpp", '#include "store/store.h"'),
-            ("src/store/sqlite.cpp", '#include "round/round.h"'),
-            ("src/base/plan.cpp", '#include "round/round.h"'),
-            ("src/engine/lane.cpp", '#include "api/service.h"'),
-            ("src/api/service.cpp", '#include "store/store.h"'),
+            ("src/coordinator/round/step.cpp", '#include "store/store.h"'),
+            ("src/coordinator/store/sqlite.cpp", '#include "round/round.h"'),
+            ("src/shared/base/plan.cpp", '#include "round/round.h"'),
+            ("src/coordinator/engine/lane.cpp", '#include "api/service.h"'),
+            ("src/coordinator/api/service.cpp", '#include "store/store.h"'),
             ("src/migration/plan/plan.cpp", '#include "engine/engine.h"'),
             ("src/migration/rules/linter.cpp", '#include "db/driver.h"'),
-            ("src/db/postgres/driver.cpp", '#include "history/ledger.h"'),
-            ("src/history/ledger.cpp", '#include "applier/target.h"'),
-            ("src/workload/workload.cpp", '#include "verify/verify.h"'),
+            ("src/target/db/postgres/driver.cpp", '#include "history/ledger.h"'),
+            ("src/target/history/ledger.cpp", '#include "applier/target.h"'),
+            ("src/target/workload/workload.cpp", '#include "verify/verify.h"'),
             ("client/cpp/session.cpp", '#include "migration/plan/plan.h"'),
             ("client/cli/main.cpp", '#include "engine/engine.h"'),
             ("daemon/main.cpp", '#include "client/cpp/client.h"'),
-            ("src/round/step.cpp", "#include <random>"),
-            ("src/round/step.cpp", "#include <thread>"),
-            ("src/round/step.cpp", "#include <iostream>"),
-            ("src/round/step.cpp", "#include <boost/asio.hpp>"),
-            ("src/round/step.cpp", "auto now = std::chrono::system_clock::now();"),
+            ("src/coordinator/round/step.cpp", "#include <random>"),
+            ("src/coordinator/round/step.cpp", "#include <thread>"),
+            ("src/coordinator/round/step.cpp", "#include <iostream>"),
+            ("src/coordinator/round/step.cpp", "#include <boost/asio.hpp>"),
+            ("src/coordinator/round/step.cpp", "auto now = std::chrono::system_clock::now();"),
         ):
             with self.subTest(path=path, line=line):
                 self.assertEqual(1, len(against_the_arrows(path, line)))
-        self.assertEqual([], against_the_arrows("src/round/step.cpp", "#include <map>\n// no system_clock here\n"))
+        self.assertEqual([], against_the_arrows("src/coordinator/round/step.cpp", "#include <map>\n// no system_clock here\n"))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the plan hashes that plan_test.cpp holds, from a second, independent encoder of the canonical form in src/base/plan.cpp."""
+"""Prints the plan hashes that plan_test.cpp holds, from a second, independent encoder of the canonical form in src/shared/base/plan.cpp."""
 
 import hashlib
 

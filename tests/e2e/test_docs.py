@@ -28,7 +28,7 @@ OTHERS = set(
 
 def pages() -> Dict[str, str]:
     found = [os.path.join(ROOT, name) for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md", "client/python/README.md")]
-    found.append(os.path.join(ROOT, "src", "round", "PROTOCOL.md"))
+    found.append(os.path.join(ROOT, "src", "coordinator", "round", "PROTOCOL.md"))
     found += glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True)
     texts = {}
     for path in found:

@@ -1,7 +1,7 @@
 """SIGKILL at every moment that a round has: nothing is applied twice, nobody hangs, everybody learns the truth.
 
 Each case kills one process (the daemon, the applier, a waiter) by a real SIGKILL at a named kill point, which only the test build
-has (src/base/kill_point.h). A killed daemon is started again; a killed party's pipeline runs its command again, as a Job would. The
+has (src/shared/base/kill_point.h). A killed daemon is started again; a killed party's pipeline runs its command again, as a Job would. The
 target's own ledger tells how often each step took effect. `./dev test` runs one case per process and state, with SYZYGY_LONG=1 all of
 them; either way it prints how often each moment was hit, and fails where one was not reached.
 

@@ -1,8 +1,8 @@
 // oracle.h - the protocol once more, written from PROTOCOL.md alone, as simply and slowly as can be.
 //
-// It shares with src/round the plain values (round.h, command.h, effect.h) and nothing else: no move table, no codec,
-// no events. An Oracle and step() are given the same commands; their replies and pictures must be equal, letter by
-// letter. It never forgets a round: one that has retired is only marked so.
+// It shares with src/coordinator/round the plain values (round.h, command.h, effect.h) and nothing else: no move table,
+// no codec, no events. An Oracle and step() are given the same commands; their replies and pictures must be equal,
+// letter by letter. It never forgets a round: one that has retired is only marked so.
 //
 // oracle.cpp has the rounds, oracle_releases.cpp the release sets and ballots, and oracle_gate.cpp the release gate.
 #pragma once

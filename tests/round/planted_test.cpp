@@ -98,7 +98,7 @@ std::set<std::string> guards_elsewhere() {
 // The sources of the rounds; the plain barrier is held by barrier_test.
 std::string sources() {
   std::string all;
-  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/round"))) {
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/coordinator/round"))) {
     const std::string name = entry.path().filename().string();
     if (name.ends_with(".cpp") && !name.starts_with("barrier")) all += read(entry.path());
   }
@@ -117,7 +117,8 @@ TEST(Planted, EveryBugIsCaught) {
   const char* only = std::getenv("SYZYGY_PLANTED");  // one bug's name, for whoever works on what catches it
   for (const Row& row : rows()) {
     if (only != nullptr && row.name != only) continue;
-    EXPECT_NE(text.find("PLANTED(" + row.name + ")"), std::string::npos) << row.name << " has no site in src/round";
+    EXPECT_NE(text.find("PLANTED(" + row.name + ")"), std::string::npos)
+        << row.name << " has no site in src/coordinator/round";
     planted_now = row.bug;
     // The quickest first, and the slow ones only for what those let pass.
     static constexpr std::pair<const char*, std::string (*)()> kKillers[] = {

@@ -23,8 +23,8 @@ endif()
 # The engine and the round with their planted bugs. They come first on the link line, so that nothing of the plain ones is taken.
 get_target_property(engine_sources syzygy_engine SOURCES)
 list(REMOVE_ITEM engine_sources lane.cpp)
-list(TRANSFORM engine_sources PREPEND ${CMAKE_SOURCE_DIR}/src/engine/)
-set(lane ${CMAKE_SOURCE_DIR}/src/engine/lane.cpp)
+list(TRANSFORM engine_sources PREPEND ${CMAKE_SOURCE_DIR}/src/coordinator/engine/)
+set(lane ${CMAKE_SOURCE_DIR}/src/coordinator/engine/lane.cpp)
 set(lane_patch ${CMAKE_CURRENT_SOURCE_DIR}/planted_lane.patch)
 add_custom_command(OUTPUT planted_lane.cpp DEPENDS ${lane} ${lane_patch} VERBATIM
   COMMAND patch --quiet --fuzz=0 --output=planted_lane.cpp ${lane} ${lane_patch})

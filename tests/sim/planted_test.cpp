@@ -1,8 +1,8 @@
 // Planted bugs that only several daemons and bad stores can show: each is killed by the checker of the rule that it
 // breaks.
 //
-// The engine's are in src/engine/planted.h; of the round's (src/round/planted.h, where other tests kill them all) those
-// are here that need a restart, a second daemon or a lost process to matter.
+// The engine's are in src/coordinator/engine/planted.h; of the round's (src/coordinator/round/planted.h, where other
+// tests kill them all) those are here that need a restart, a second daemon or a lost process to matter.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -66,7 +66,7 @@ bool among(const std::string& guards, const std::string& one) {
 std::string sources() {
   std::ifstream patch(test::source_path("tests/sim/planted_lane.patch"));
   std::string all(std::istreambuf_iterator<char>(patch), {});
-  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/engine"))) {
+  for (const auto& entry : std::filesystem::directory_iterator(test::source_path("src/coordinator/engine"))) {
     if (entry.path().filename() == "planted.h") continue;
     std::ifstream file(entry.path());
     all.append(std::istreambuf_iterator<char>(file), {});

@@ -1,4 +1,4 @@
-""" "Applier lost" (src/round/PROTOCOL.md): what becomes of a round, from its plan and what the target shows. As compare.cpp, save that what
+""" "Applier lost" (src/coordinator/round/PROTOCOL.md): what becomes of a round, from its plan and what the target shows. As compare.cpp, save that what
 Django has recorded is what counts as applied; our own history says by whom, and with which content. Pure."""
 
 from dataclasses import dataclass, field, replace

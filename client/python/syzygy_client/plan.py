@@ -1,4 +1,4 @@
-"""What one invocation would apply now, and its hash: the values of src/base/plan.h, to the byte."""
+"""What one invocation would apply now, and its hash: the values of src/shared/base/plan.h, to the byte."""
 
 import hashlib
 import re

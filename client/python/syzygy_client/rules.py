@@ -1,6 +1,6 @@
 """The next move, the status line and the exit code of a process in a round, as pure functions of the daemon's view of a target.
 
-They match next_move.cpp, messages.cpp and exit_codes.cpp of the ``syzygy`` command; src/round/PROTOCOL.md defines the terms. A repeated view
+They match next_move.cpp, messages.cpp and exit_codes.cpp of the ``syzygy`` command; src/coordinator/round/PROTOCOL.md defines the terms. A repeated view
 gives the same move, because :class:`Self` records what has been handled.
 """
 

@@ -1,6 +1,6 @@
 """Which tables a PostgreSQL statement locks against the application, and when to ask for such a lock. Pure: no database, no clock.
 
-The counterpart of src/db/table_locks.h. It recognises statements by their first words; one that it misses still has a lock timeout.
+The counterpart of src/target/db/table_locks.h. It recognises statements by their first words; one that it misses still has a lock timeout.
 """
 
 import re

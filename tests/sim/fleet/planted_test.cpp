@@ -1,5 +1,5 @@
-// The fleet finds the planted bugs of the release gate (src/round/planted.h) with its own properties: the daemon's
-// invariants are ignored here.
+// The fleet finds the planted bugs of the release gate (src/coordinator/round/planted.h) with its own properties: the
+// daemon's invariants are ignored here.
 #include "round/planted.h"
 
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 // draft.h - a record while one step changes it: the record, the current time, and the events so far.
 //
-// Internal to src/round. Every change that a watcher can see is noted as an event and takes one revision. A Draft
-// belongs to one call of step(). References to rounds are valid until a round is added or retired.
+// Internal to src/coordinator/round. Every change that a watcher can see is noted as an event and takes one revision. A
+// Draft belongs to one call of step(). References to rounds are valid until a round is added or retired.
 #pragma once
 
 #include <string>

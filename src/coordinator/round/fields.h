@@ -1,8 +1,9 @@
 // fields.h - serialisation. One list of fields per type serves both encoding and decoding.
 //
-// Internal to src/round: the codec of records, commands and events. Fields are written in the listed order, and
-// changing a list needs a new version (codec.h). Enumerations are numbers. Unknown values are malformed, as is anything
-// that the Encoder would have written differently: numbers too large for their field, and sets or maps out of order.
+// Internal to src/coordinator/round: the codec of records, commands and events. Fields are written in the listed order,
+// and changing a list needs a new version (codec.h). Enumerations are numbers. Unknown values are malformed, as is
+// anything that the Encoder would have written differently: numbers too large for their field, and sets or maps out of
+// order.
 #pragma once
 
 #include <map>

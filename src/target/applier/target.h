@@ -1,9 +1,9 @@
 // target.h - the interface to a target database: history, fence, claims, and applying steps.
 //
 // A Target is one application's schema in one database (PostgreSQL or SQLite). Its fence row keeps a process with a
-// stale token from changing anything (src/round/PROTOCOL.md, "Fencing"). A run calls prepare(), snapshot(), then after
-// its election claim(), compare() (compare.h) and apply_step() for each step. It calls settle() whenever apply_step()
-// returns Lost.
+// stale token from changing anything (src/coordinator/round/PROTOCOL.md, "Fencing"). A run calls prepare(), snapshot(),
+// then after its election claim(), compare() (compare.h) and apply_step() for each step. It calls settle() whenever
+// apply_step() returns Lost.
 //
 // A Target belongs to one thread at a time; any thread may cancel a call through its std::stop_token. No transaction or
 // lock is held between calls, except during a break-glass run. An Error means that the database is unreachable or

@@ -1,7 +1,7 @@
 // ids.h - a distinct type for each identifier of the protocol, so that a plan hash cannot be passed as a party name.
 //
-// The terms are defined in src/round/PROTOCOL.md. An Id is a comparable, hashable string; a Number is a monotonic
-// counter. Neither validates its value: check external names with name.h first.
+// The terms are defined in src/coordinator/round/PROTOCOL.md. An Id is a comparable, hashable string; a Number is a
+// monotonic counter. Neither validates its value: check external names with name.h first.
 #pragma once
 
 #include <compare>

@@ -1,6 +1,7 @@
 // rules.h - one function per command. Each changes the draft and returns the reply.
 //
-// Internal to src/round. step.cpp expires leases, filters out repeated requests, calls these in order, and then elects.
+// Internal to src/coordinator/round. step.cpp expires leases, filters out repeated requests, calls these in order, and
+// then elects.
 #pragma once
 
 #include <span>
